@@ -33,7 +33,7 @@ sealed class DiagnosticLog(string category)
     {
         if (IsDebugEnabled)
         {
-            Logger.Tell(LogLevel.Debug, text.Finish());
+            Logger.Write(LogLevel.Debug, text.Finish());
         }
     }
 

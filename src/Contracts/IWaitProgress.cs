@@ -3,5 +3,5 @@ namespace OvirtSpm.Contracts;
 /// <summary>A progress sink that can also show what the operation is waiting for.</summary>
 interface IWaitProgress : IProgress<double>
 {
-    void Waits(string why);
+    void ReportWait(string why);
 }

@@ -8,13 +8,13 @@ namespace OvirtSpm.Contracts;
 static class LogLines
 {
     /// <summary>Logs normal activity.</summary>
-    public static void Say(this ILogger log, string line) => log.Tell(LogLevel.Information, line);
+    public static void Info(this ILogger log, string line) => log.Write(LogLevel.Information, line);
 
     /// <summary>Logs a condition that needs an operator's attention.</summary>
-    public static void Warn(this ILogger log, string line) => log.Tell(LogLevel.Warning, line);
+    public static void Warn(this ILogger log, string line) => log.Write(LogLevel.Warning, line);
 
     /// <summary>Logs a failure that loses something, or that stops the node or its host.</summary>
-    public static void Fail(this ILogger log, string line) => log.Tell(LogLevel.Error, line);
+    public static void Error(this ILogger log, string line) => log.Write(LogLevel.Error, line);
 
-    public static void Tell(this ILogger log, LogLevel level, string line) => log.Log(level, default, line, null, static (text, _) => text);
+    public static void Write(this ILogger log, LogLevel level, string line) => log.Log(level, default, line, null, static (text, _) => text);
 }

@@ -16,7 +16,7 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     public IReadOnlyList<int> BlockedBy { get; init; } = [];
 
     /// <summary>The transport error, if no response arrived. The message then comes from the client, not from the node.</summary>
-    public string? Silence { get; init; }
+    public string? TransportError { get; init; }
 
     /// <summary>No connection was established, so the request did not arrive.</summary>
     public bool NeverSent { get; init; }
@@ -25,7 +25,7 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     public bool IsHostIdTaken { get; init; }
 
     /// <summary>The server does not know the route: it is an earlier release, or not a node.</summary>
-    public bool IsUnknownThere { get; init; }
+    public bool IsUnknownRoute { get; init; }
 
     public Refusal Because(string? reason) => new(Code, Message) { Reason = reason };
 

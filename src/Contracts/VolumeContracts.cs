@@ -145,14 +145,14 @@ public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long Length
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "change")]
 [JsonDerivedType(typeof(Reduce), "reduce")]
 [JsonDerivedType(typeof(Resize), "resize")]
-[JsonDerivedType(typeof(Share), "share")]
-[JsonDerivedType(typeof(Describe), "describe")]
+[JsonDerivedType(typeof(MakeTemplate), "share")]
+[JsonDerivedType(typeof(Rename), "describe")]
 [JsonDerivedType(typeof(Merge), "merge")]
 [JsonDerivedType(typeof(Collapse), "collapse")]
 [JsonDerivedType(typeof(Set), "set")]
-[JsonDerivedType(typeof(Freeze), "snapshot")]
+[JsonDerivedType(typeof(CreateSnapshot), "snapshot")]
 [JsonDerivedType(typeof(Revert), "revert")]
-[JsonDerivedType(typeof(Squash), "delete-snapshot")]
+[JsonDerivedType(typeof(DeleteSnapshot), "delete-snapshot")]
 [JsonDerivedType(typeof(Pull), "pull-snapshot")]
 public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
@@ -170,20 +170,20 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     /// The change merges a volume into a lower one and deletes it. Its duration depends on the amount of data, so it runs as a task.
     /// </summary>
     [JsonIgnore]
-    public bool IsMerge => this is Merge or Collapse or Squash;
+    public bool IsMerge => this is Merge or Collapse or DeleteSnapshot;
 
     /// <summary>The released name of a type, which task kinds, events and OpenAPI schemas use.</summary>
     public static string ReleasedName(Type change) =>
-        change == typeof(Freeze) ? "Freeze"
-        : change == typeof(Squash) ? "Squash"
-        : change == typeof(Share) ? "Share"
-        : change == typeof(Describe) ? "Describe"
+        change == typeof(CreateSnapshot) ? "Freeze"
+        : change == typeof(DeleteSnapshot) ? "Squash"
+        : change == typeof(MakeTemplate) ? "Share"
+        : change == typeof(Rename) ? "Describe"
         : change.Name;
 
     /// <summary>The name of the operation in events and messages.</summary>
     public string OperationName() => ReleasedName(GetType()).ToLowerInvariant();
 
-    string ITaskRequest.Kind => this switch { Squash or Pull => "merge", Freeze => "snapshot", _ => OperationName() };
+    string ITaskRequest.Kind => this switch { DeleteSnapshot or Pull => "merge", CreateSnapshot => "snapshot", _ => OperationName() };
 
     bool ITaskRequest.IsLong => IsMerge || this is Pull;
 
@@ -200,10 +200,10 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     public sealed record Resize(long VirtualSizeBytes) : VolumeChange;
 
     /// <summary>Convert the volume to a read-only template.</summary>
-    public sealed record Share : VolumeChange;
+    public sealed record MakeTemplate : VolumeChange;
 
     /// <summary>Change the volume's alias.</summary>
-    public sealed record Describe(string Alias) : VolumeChange;
+    public sealed record Rename(string Alias) : VolumeChange;
 
     /// <summary>Merge the volume into its parent and delete it. Returns the parent.</summary>
     public sealed record Merge : VolumeChange;
@@ -213,13 +213,13 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     /// <summary>Take a snapshot. Returns the disk's new top volume.</summary>
     /// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>
-    public sealed record Freeze(string Snapshot, IReadOnlyList<string>? With = null) : VolumeChange;
+    public sealed record CreateSnapshot(string Snapshot, IReadOnlyList<string>? With = null) : VolumeChange;
 
     /// <summary>Revert to a snapshot. Later writes and newer snapshots are lost.</summary>
     public sealed record Revert(string Snapshot) : VolumeChange;
 
     /// <summary>Delete a snapshot: the volume above it is merged into it.</summary>
-    public sealed record Squash(string Snapshot) : VolumeChange;
+    public sealed record DeleteSnapshot(string Snapshot) : VolumeChange;
 
     /// <summary>Delete a snapshot by copying its clusters that are still in use into the volume above it. Returns that volume.</summary>
     public sealed record Pull(string Snapshot) : VolumeChange;

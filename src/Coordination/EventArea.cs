@@ -3,16 +3,16 @@ using OvirtSpm.Formats.EventLog;
 namespace OvirtSpm.Coordination;
 
 /// <summary>The region of the LUN that stores the event log.</summary>
-sealed class EventArea(IControlArea ground)
+sealed class EventArea(IControlArea controlArea)
 {
     ILeaseArea? area;
 
-    public Guid Pool => ground.Superblock.Pool;
+    public Guid Pool => controlArea.Superblock.Pool;
 
-    public int SectorSize => ground.SectorSize;
+    public int SectorSize => controlArea.SectorSize;
 
     /// <summary>The first use reopens the device, which blocks if the device does not respond.</summary>
-    public ILeaseArea Area => area ??= ground.Aside(SpmLayout.Events);
+    public ILeaseArea Area => area ??= controlArea.Aside(SpmLayout.Events);
 
     /// <exception cref="IOException">The device failed.</exception>
     public async Task<EventReading> ReadAsync()
@@ -31,7 +31,7 @@ sealed class EventArea(IControlArea ground)
     public async Task<bool> HasNewsAsync(EventReading known)
     {
         var epoch = known.Blocks is [.., var last] ? last.Epoch : 0;
-        foreach (var (offset, length) in EventRing.NewsBehind(known.EndBytes))
+        foreach (var (offset, length) in EventRing.NextBlockRanges(known.EndBytes))
         {
             var piece = new byte[length];
             await Area.ReadAsync(offset, piece);

@@ -15,13 +15,13 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
     /// <exception cref="IOException">The device failed.</exception>
     public async ValueTask<JournalReading> ReadAsync(VolumeGroup? text)
     {
-        var glances = ImmutableArray.CreateBuilder<SegmentGlance>(Geometry.Segments);
+        var glances = ImmutableArray.CreateBuilder<SegmentSummary>(Geometry.Segments);
         for (var index = 0; index < Geometry.Segments; index++)
         {
             var sector = new byte[Geometry.SectorSize];
             await Pv.ReadAsync(OffsetBytes + Geometry.OffsetOf(index), sector);
             var error = SegmentHeader.TryParse(sector, Pool, index, out var header);
-            glances.Add(new SegmentGlance(index, header, error));
+            glances.Add(new SegmentSummary(index, header, error));
         }
         var segment = ArrayPool<byte>.Shared.Rent(JournalGeometry.SegmentBytes);
         var reading = await JournalReading.ReadAsync(

@@ -7,9 +7,9 @@ static class JournalView
 {
     const int ShownAnswers = 16;
 
-    public static async Task<JournalReply> ReadAsync(IControlArea ground, VolumeGroup? text)
+    public static async Task<JournalReply> ReadAsync(IControlArea controlArea, VolumeGroup? text)
     {
-        var reading = await ground.Journal.ReadAsync(text);
+        var reading = await controlArea.Journal.ReadAsync(text);
         var (log, state) = (reading.Log, reading.State());
         return new JournalReply(
             log?.Header.Epoch ?? 0, log?.Header.Sequence ?? 0, log?.End.OffsetBytes ?? 0, log?.Blocks.Length ?? 0, log?.Header.PredecessorEnd?.ToString(),

@@ -3,11 +3,11 @@ namespace OvirtSpm.Coordination;
 /// <summary>The index of named leases on the LUN. Any host reads it; only the SPM writes it.</summary>
 static class LeaseIndexStore
 {
-    public static async Task<XleasesIndex> ReadAsync(IControlArea ground)
+    public static async Task<XleasesIndex> ReadAsync(IControlArea controlArea)
     {
         var bytes = new byte[XleasesLayout.IndexBytes];
-        await ground.ExternalLeases.ReadAsync(XleasesLayout.IndexOffsetBytes, bytes);
-        return XleasesIndex.Read(bytes, ground.Lockspace);
+        await controlArea.ExternalLeases.ReadAsync(XleasesLayout.IndexOffsetBytes, bytes);
+        return XleasesIndex.Read(bytes, controlArea.Lockspace);
     }
 
     /// <summary>Rewrites the whole index with the updating flag set, then clears the flag with a single-sector write.</summary>

@@ -13,11 +13,11 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
 {
     readonly Lock gate = new();
     readonly JournalWriter writer = new(place.Geometry, place.Pool, epoch, before);
-    readonly HashSet<ulong> attended = [];
+    readonly HashSet<ulong> claimed = [];
     readonly List<JournalRecord> waiting = [];
     ImmutableArray<JournalRecord> staged = [];
     ulong lastOperation = before.State().LastOperation;
-    int underWay;
+    int inFlight;
 
     /// <summary>The damage that the takeover found in the journal.</summary>
     public ImmutableArray<JournalDamage> Damage => before.Damage;
@@ -32,17 +32,17 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     {
         lock (gate)
         {
-            attended.Add(++lastOperation);
+            claimed.Add(++lastOperation);
             return new JournalRecord.Begun(lastOperation, kind, request, volume, fromBytes, toBytes);
         }
     }
 
     /// <summary>Takes ownership of an open operation, unless it already has an owner.</summary>
-    public bool TryAttend(JournalRecord.Begun operation)
+    public bool TryClaim(JournalRecord.Begun operation)
     {
         lock (gate)
         {
-            return attended.Add(operation.Operation);
+            return claimed.Add(operation.Operation);
         }
     }
 
@@ -50,7 +50,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     {
         lock (gate)
         {
-            attended.Remove(operation.Operation);
+            claimed.Remove(operation.Operation);
             if (!IsOpen(operation))
             {
                 return;
@@ -97,7 +97,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     /// <summary>
     /// Queues records that belong to no commit. They are written with the next commit or the next <see cref="AppendAsync"/>.
     /// </summary>
-    public void Later(params IEnumerable<JournalRecord> records)
+    public void Enqueue(params IEnumerable<JournalRecord> records)
     {
         lock (gate)
         {
@@ -122,7 +122,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
             staged = [];
             if (tookEffect)
             {
-                Took();
+                MarkWritten();
             }
             else
             {
@@ -157,7 +157,7 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         await note.Pv.FlushAsync();
         lock (gate)
         {
-            Took();
+            MarkWritten();
         }
         return true;
     }
@@ -176,18 +176,18 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
 
     ImmutableArray<JournalRecord> TakeWaiting()
     {
-        underWay = waiting.Count;
+        inFlight = waiting.Count;
         return [.. waiting];
     }
 
     CommitNoteWrite? Write((long OffsetBytes, ReadOnlyMemory<byte> Bytes)? next) =>
         next is { } write ? new CommitNoteWrite(place.Pv, place.OffsetBytes + write.OffsetBytes, write.Bytes) : null;
 
-    void Took()
+    void MarkWritten()
     {
         writer.TookEffect();
-        waiting.RemoveRange(0, underWay);
-        underWay = 0;
+        waiting.RemoveRange(0, inFlight);
+        inFlight = 0;
     }
 
     bool IsOpen(JournalRecord.Begun operation) =>

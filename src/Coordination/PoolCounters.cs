@@ -69,9 +69,9 @@ sealed class PoolCounters
         OnExtendRefused?.Invoke(request, why);
     }
 
-    public void Saw(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes));
+    public void ReportGroup(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes));
 
-    public void GaveToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
+    public void AllocatedToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
 
     public void Fenced(bool succeeded, string what) => OnFence?.Invoke(succeeded, what);
 

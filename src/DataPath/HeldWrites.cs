@@ -146,7 +146,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
             {
                 try
                 {
-                    await Task.Delay(options.AskAgainAfter, clock, stop.Token);
+                    await Task.Delay(options.RetryDelay, clock, stop.Token);
                 }
                 catch (OperationCanceledException)
                 {

@@ -41,9 +41,9 @@ interface ILiveVolume
 
     /// <summary>Changes the access mode and the maximum size while a guest may have the volume open. Idempotent.</summary>
     /// <exception cref="IOException">The change is incomplete; the caller must retry.</exception>
-    Task TurnAsync(bool readOnly, long maximumBytes);
+    Task SetAccessAsync(bool readOnly, long maximumBytes);
 
-    /// <summary>G4: holds every write until <see cref="TurnAsync"/> allows writing. Repeating it changes nothing.</summary>
+    /// <summary>G4: holds every write until <see cref="SetAccessAsync"/> allows writing. Repeating it changes nothing.</summary>
     /// <param name="current">Reads the present layout, which the writing host may extend.</param>
     /// <param name="holdsReads">Reads wait, too: a QEMU that is resumed must not cache what another host still changes.</param>
     /// <returns>False if this kind of device cannot hold requests.</returns>

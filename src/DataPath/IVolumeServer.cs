@@ -18,6 +18,6 @@ interface IServedVolume : IAsyncDisposable
     bool IsAt(string path) => path == SocketPath;
 
     /// <summary>Describes the programs that have the volume open, for error messages; empty if there are none.</summary>
-    /// <param name="patience">How long to wait for clients that are about to disconnect.</param>
-    Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => Task.FromResult<IReadOnlyList<string>>([]);
+    /// <param name="timeout">How long to wait for clients that are about to disconnect.</param>
+    Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([]);
 }

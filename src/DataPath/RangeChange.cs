@@ -2,9 +2,9 @@ namespace OvirtSpm.DataPath;
 
 /// <summary>A write, zeroing or discard of a volume range, which is issued one segment at a time.</summary>
 /// <param name="Data">The payload of a write; empty otherwise.</param>
-internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
+internal readonly record struct RangeChange(RangeChange.Operation Kind, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
 {
-    public enum Verb
+    public enum Operation
     {
         Write,
         WriteDurable,
@@ -14,12 +14,12 @@ internal readonly record struct RangeChange(RangeChange.Verb Does, long OffsetBy
     }
 
     /// <param name="doneBytes">The piece's offset within the range.</param>
-    public ValueTask Begin(VolumeSegment piece, long doneBytes) => Does switch
+    public ValueTask Begin(VolumeSegment piece, long doneBytes) => Kind switch
     {
-        Verb.Write => piece.Device.WriteAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
-        Verb.WriteDurable => piece.Device.WriteDurableAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
-        Verb.Discard => piece.Device.DiscardAsync(piece.DeviceOffsetBytes, piece.LengthBytes),
-        _ => piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: Does == Verb.ZeroPunch),
+        Operation.Write => piece.Device.WriteAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
+        Operation.WriteDurable => piece.Device.WriteDurableAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
+        Operation.Discard => piece.Device.DiscardAsync(piece.DeviceOffsetBytes, piece.LengthBytes),
+        _ => piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: Kind == Operation.ZeroPunch),
     };
 
     /// <summary>Wraps <see cref="Begin"/> in a delegate for a fence, which checks the deadline and issues the I/O in one step.</summary>

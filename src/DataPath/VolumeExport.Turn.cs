@@ -4,22 +4,22 @@ namespace OvirtSpm.DataPath;
 public sealed partial class VolumeExport
 {
     long maximumBytes;
-    volatile bool readOnly, mayTurn;
+    volatile bool readOnly, advertisesWrites;
     volatile Standby? standby;
-    int awaitingTurn;
+    int heldInStandby;
 
     long INbdExport.SizeBytes => AnnouncedBytes;
 
-    bool INbdExport.ReadOnly => !mayTurn;
+    bool INbdExport.ReadOnly => !advertisesWrites;
 
     // QEMU aborts if it reads beyond the size that was advertised to it.
     long ILiveVolume.AddressableBytes => options.AnnouncedBytes;
 
-    long AnnouncedBytes => Math.Max(SizeBytes, mayTurn ? options.AnnouncedBytes : 0);
+    long AnnouncedBytes => Math.Max(SizeBytes, advertisesWrites ? options.AnnouncedBytes : 0);
 
     /// <summary>G4: holds writes during a migration, until this host becomes the volume's writer.</summary>
     /// <param name="current">Reads the volume's current layout, which the writing host may extend.</param>
-    public void StandBy(Func<Task<SegmentTable>> current) => (standby, mayTurn) = (standby ?? new Standby(current), true);
+    public void StandBy(Func<Task<SegmentTable>> current) => (standby, advertisesWrites) = (standby ?? new Standby(current), true);
 
     Task<bool> ILiveVolume.StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads)
     {
@@ -28,14 +28,14 @@ public sealed partial class VolumeExport
         return Task.FromResult(true);
     }
 
-    public async Task TurnAsync(bool readOnly, long maximumBytes)
+    public async Task SetAccessAsync(bool readOnly, long maximumBytes)
     {
         Volatile.Write(ref this.maximumBytes, maximumBytes);
         this.readOnly = readOnly;
         if (!readOnly)
         {
-            mayTurn = true;
-            Interlocked.Exchange(ref standby, null)?.Turned.SetResult();
+            advertisesWrites = true;
+            Interlocked.Exchange(ref standby, null)?.Writable.SetResult();
         }
         else if (issued.Count > 0 || await FlushAsync(CancellationToken.None) != NbdError.None)
         {
@@ -44,14 +44,14 @@ public sealed partial class VolumeExport
         }
     }
 
-    Task AwaitTurnAsync(CancellationToken gone) => standby is { } waiting ? AwaitTurnAsync(waiting, gone) : Task.CompletedTask;
+    Task AwaitWritableAsync(CancellationToken gone) => standby is { } waiting ? AwaitWritableAsync(waiting, gone) : Task.CompletedTask;
 
-    async Task AwaitTurnAsync(Standby waiting, CancellationToken gone)
+    async Task AwaitWritableAsync(Standby waiting, CancellationToken gone)
     {
-        Interlocked.Increment(ref awaitingTurn);
+        Interlocked.Increment(ref heldInStandby);
         // There is no timeout, because QEMU drops a disk that returns an error while it opens the image.
-        await waiting.Turned.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        Interlocked.Decrement(ref awaitingTurn);
+        await waiting.Writable.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        Interlocked.Decrement(ref heldInStandby);
     }
 
     async Task<NbdError> FollowAsync(Standby waiting)
@@ -72,6 +72,6 @@ public sealed partial class VolumeExport
     {
         public bool HoldsReads { get; set; }
 
-        public TaskCompletionSource Turned { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource Writable { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

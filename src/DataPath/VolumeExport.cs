@@ -49,7 +49,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         this.metrics = metrics;
         this.logger = logger ?? NullLogger.Instance;
         SectorSize = sectorSize;
-        (maximumBytes, readOnly, mayTurn) = (options.MaximumBytes, options.ReadOnly, options.MayTurn || !options.ReadOnly);
+        (maximumBytes, readOnly, advertisesWrites) = (options.MaximumBytes, options.ReadOnly, options.MayBecomeWritable || !options.ReadOnly);
         held = new HeldWrites(growth, options, clock, metrics);
         held.Grown(table.AllocatedBytes);
     }
@@ -70,7 +70,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     public bool IsClosed => closed;
 
     /// <summary>The number of requests that are waiting for space, or for this host to become the writer (G4).</summary>
-    public int HeldWrites => held.Count + awaitingTurn;
+    public int HeldWrites => held.Count + heldInStandby;
 
     /// <summary>The number of writes in flight on the device.</summary>
     public int OutstandingWrites => issued.Count;
@@ -126,7 +126,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         metrics?.Requested(RequestKind.Read, buffer.Length);
         if (standby is { HoldsReads: true } yielded)
         {
-            await AwaitTurnAsync(yielded, gone);
+            await AwaitWritableAsync(yielded, gone);
         }
         if (Refusal(offsetBytes, buffer.Length, AnnouncedBytes, NbdError.Invalid) is { } refused)
         {
@@ -171,14 +171,14 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     public ValueTask<NbdError> WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, bool fua, CancellationToken gone)
     {
         metrics?.Requested(RequestKind.Write, data.Length);
-        var write = new RangeChange(fua ? RangeChange.Verb.WriteDurable : RangeChange.Verb.Write, offsetBytes, data.Length, data);
-        return standby is { } waiting ? WriteInTurnAsync(write, waiting, gone) : WriteAsync(write, gone);
+        var write = new RangeChange(fua ? RangeChange.Operation.WriteDurable : RangeChange.Operation.Write, offsetBytes, data.Length, data);
+        return standby is { } waiting ? WriteAfterStandbyAsync(write, waiting, gone) : WriteAsync(write, gone);
     }
 
     public async ValueTask<NbdError> WriteZeroesAsync(long offsetBytes, long lengthBytes, NbdCommandFlags flags, CancellationToken gone)
     {
         metrics?.Requested(RequestKind.Zero, lengthBytes);
-        await AwaitTurnAsync(gone);
+        await AwaitWritableAsync(gone);
         if (RefusalOfChange(offsetBytes, lengthBytes, NbdError.NoSpace) is { } refused)
         {
             return Answer(refused);
@@ -197,7 +197,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return Answer(error);
         }
 
-        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? RangeChange.Verb.Zero : RangeChange.Verb.ZeroPunch, offsetBytes, lengthBytes), gone);
+        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? RangeChange.Operation.Zero : RangeChange.Operation.ZeroPunch, offsetBytes, lengthBytes), gone);
         return done == NbdError.None && flags.HasFlag(NbdCommandFlags.ForceUnitAccess) ? await FlushAsync(gone) : done;
     }
 
@@ -215,7 +215,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return NbdError.None;
         }
 
-        var done = await ChangeAsync(new(RangeChange.Verb.Discard, offsetBytes, inside), gone);
+        var done = await ChangeAsync(new(RangeChange.Operation.Discard, offsetBytes, inside), gone);
         return done == NbdError.None && fua ? await FlushAsync(gone) : done;
     }
 
@@ -278,9 +278,9 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         }
     }
 
-    async ValueTask<NbdError> WriteInTurnAsync(RangeChange write, Standby waiting, CancellationToken gone)
+    async ValueTask<NbdError> WriteAfterStandbyAsync(RangeChange write, Standby waiting, CancellationToken gone)
     {
-        await AwaitTurnAsync(waiting, gone);
+        await AwaitWritableAsync(waiting, gone);
         return await WriteAsync(write, gone);
     }
 

@@ -11,7 +11,7 @@ public sealed record VolumeExportOptions(string Name, long MaximumBytes)
     /// Advertise the export as writable even while it rejects writes, because QEMU never writes to one that was read-only when it
     /// connected.
     /// </summary>
-    public bool MayTurn { get; init; }
+    public bool MayBecomeWritable { get; init; }
 
     /// <summary>
     /// The minimum size that a writable export advertises. QEMU keeps the size that it connected with, and the disk may be resized live.
@@ -25,7 +25,7 @@ public sealed record VolumeExportOptions(string Name, long MaximumBytes)
     public TimeSpan HoldLimit { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>The delay before an extend request is retried after <see cref="GrowthAnswer.Later"/>.</summary>
-    public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
+    public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// How long writes beyond the end fail at once, without a new request, after the pool was full or the hold limit expired.

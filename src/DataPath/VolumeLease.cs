@@ -27,7 +27,7 @@ sealed class VolumeLease
         (this.lease, this.fence, this.membership, this.clock) = (lease, fence, membership, clock);
 
     /// <exception cref="Refusal">Another host holds the lease, or it cannot be acquired.</exception>
-    public static async Task<VolumeLease> TakeAsync(
+    public static async Task<VolumeLease> AcquireAsync(
         IControlArea domain, Membership membership, VolumeInfo volume, int slot, TimeProvider clock)
     {
         var lease = membership.LeaseAt(domain.Leases, SlotGeometry.LeaseOffsetBytes(slot), volume.Name);
@@ -99,7 +99,7 @@ sealed class VolumeLease
     static Refusal NotTaken(VolumeInfo volume, AcquireOutcome outcome, Membership membership)
     {
         string Held(int id, ulong generation, string? name) =>
-            $"the lease of volume {volume.Name} is held by {KnownHost.Call(id, membership.RecordOf(id, generation)?.Name ?? name)}";
+            $"the lease of volume {volume.Name} is held by {KnownHost.Label(id, membership.RecordOf(id, generation)?.Name ?? name)}";
         return outcome switch
         {
             AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{Held(live.OwnerId, live.Generation, live.Name)}; deactivate it there first."),

@@ -9,10 +9,10 @@ sealed class GrowthRefusals(TimeProvider clock)
     /// <summary>
     /// An extend is retried at least every 5 s, so an entry of this age belongs to a guest that has stopped or needs no more space.
     /// </summary>
-    static readonly TimeSpan Lasts = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>Shorter waits are not logged: they occur in every planned handover, and guests do not notice them.</summary>
-    static readonly TimeSpan WorthTelling = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan ReportThreshold = TimeSpan.FromSeconds(1);
 
     readonly ConcurrentDictionary<Guid, Last> seen = [];
 
@@ -35,7 +35,7 @@ sealed class GrowthRefusals(TimeProvider clock)
             return before is { Why: null } && refusal is not null && before.At >= asked ? last
                 : now.WithoutSpmSince is null ? now : now with { WithoutSpmSince = before?.WithoutSpmSince ?? asked };
         });
-        if (refusal is null && before?.WithoutSpmSince is { } since && clock.GetElapsedTime(since) >= WorthTelling)
+        if (refusal is null && before?.WithoutSpmSince is { } since && clock.GetElapsedTime(since) >= ReportThreshold)
         {
             var waited = Math.Round(clock.GetElapsedTime(since).TotalSeconds, 2);
             History.Note(PoolEvent.Of(EventKind.ExtendWaited, string.Create(CultureInfo.InvariantCulture,
@@ -57,7 +57,7 @@ sealed class GrowthRefusals(TimeProvider clock)
         return [.. seen.Where(one => one.Value.Why is not null).GroupBy(one => Reason(one.Value.Why!)).Select(Describe).Order(StringComparer.Ordinal)];
     }
 
-    bool IsRecent(Last last) => clock.GetElapsedTime(last.At) <= Lasts;
+    bool IsRecent(Last last) => clock.GetElapsedTime(last.At) <= Lifetime;
 
     /// <summary>
     /// The grouping key. All refusals for lack of an SPM form one group, although their messages contain different times.

@@ -12,7 +12,7 @@ sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
     public static string? Warning(string guest, GuestState state)
     {
         var detail = state.Detail.Length > 0 ? $": {state.Detail}" : null;
-        if (state.StandsOnError)
+        if (state.IsPausedOnError)
         {
             return $"guest '{guest}' is paused on a storage error{detail}";
         }
@@ -26,11 +26,11 @@ sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
     }
 
     /// <summary>Called from the guest's loop after every change.</summary>
-    public void Saw(GuestState state)
+    public void OnChanged(GuestState state)
     {
         var why = state.Disks.Any(disk => disk.PausedForSpace)
             ? "a disk needs space and has not been extended"
-            : state.StandsOnError ? "I/O on a disk failed" : null;
+            : state.IsPausedOnError ? "I/O on a disk failed" : null;
         if (why is not null && since is null)
         {
             since = clock.GetTimestamp();

@@ -11,7 +11,7 @@ sealed class GuestService(
     TimeProvider clock, MonitorInstruments instruments, ILogger log)
 {
     /// <summary>QEMU answers the first poll within milliseconds; one that has not started yet is watched anyway.</summary>
-    static readonly TimeSpan FirstLook = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan FirstPollTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A threshold that no write passes.</summary>
     const long Never = long.MaxValue / 2;
@@ -26,7 +26,7 @@ sealed class GuestService(
     List<WatchGuestRequest>? kept;
 
     /// <summary>Persists the list of watched guests across node restarts; null if it is not persisted.</summary>
-    public IWatchedGuests? Roll { get; init; }
+    public IWatchedGuests? Store { get; init; }
 
     /// <summary>Returns the allocation of a volume that grows by itself, such as a file. Null if the SPM allocates space.</summary>
     public Func<Guid, long>? GrowsAlone { get; init; }
@@ -57,7 +57,7 @@ sealed class GuestService(
         guests.Values.FirstOrDefault(guest => guest.Qmp == address) is { } found ? (found.Name, found.Watch) : default;
 
     /// <summary>The guests that are paused on an I/O error on a disk of this pool.</summary>
-    public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.StandsOnError).Select(guest => guest.Describe());
+    public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.IsPausedOnError).Select(guest => guest.Describe());
 
     public IEnumerable<string> PauseWarnings =>
         guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<string>();
@@ -84,7 +84,7 @@ sealed class GuestService(
         {
             return begun;
         }
-        await Task.WhenAny(guest.Seen, Task.Delay(FirstLook, clock));
+        await Task.WhenAny(guest.Seen, Task.Delay(FirstPollTimeout, clock));
         if (guest.Watch.State.Detail == GuestWatch.NoGuest)
         {
             await ForgetAsync(begun.Name);
@@ -103,7 +103,7 @@ sealed class GuestService(
                 try
                 {
                     Begin(guest);
-                    log.Say($"guest '{guest.Name}' is watched again");
+                    log.Info($"guest '{guest.Name}' is watched again");
                 }
                 catch (Refusal refusal)
                 {
@@ -177,7 +177,7 @@ sealed class GuestService(
             return null;
         }
         var headroom = GrowthPolicy.HeadroomBytes(disk.SustainedBytesPerSecond, SpareBytes());
-        var weighed = policy.Weigh(disk.BytesPerSecond, disk.ExtendLatency, headroom);
+        var weighed = policy.Compute(disk.BytesPerSecond, disk.ExtendLatency, headroom);
         return new GrowthReply(
             weighed.BytesPerSecond, weighed.Latency.TotalSeconds, weighed.Factor, weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes,
             weighed.Span.TotalSeconds, weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.MaximumChunkBytes, weighed.ChunkBytes,
@@ -216,7 +216,7 @@ sealed class GuestService(
         {
             throw Refusal.Invalid($"'{agent}' is not the absolute path of the guest agent's socket.");
         }
-        var pauses = ResumeBehaviors.Policy(request, Before(name, request.Qmp));
+        var pauses = ResumeBehaviors.Policy(request, SavedPolicy(name, request.Qmp));
         var guest = guests.GetOrAdd(name, _ => Start(name, request.Qmp, pauses, request.Borrowed));
         known?.Watch.Use(pauses);
         var begun = ResumeBehaviors.Request(request.Qmp, name, pauses) with { Borrowed = guest.Watch.Session is BorrowedMonitor };
@@ -224,7 +224,7 @@ sealed class GuestService(
     }
 
     /// <summary>The last requested policy. The guest's loop may not have applied it yet, or not exist after a restart.</summary>
-    PausePolicy? Before(string name, string qmp)
+    PausePolicy? SavedPolicy(string name, string qmp)
     {
         try
         {
@@ -245,7 +245,7 @@ sealed class GuestService(
             kept = [];
             try
             {
-                kept.AddRange(Roll?.Read() ?? []);
+                kept.AddRange(Store?.Read() ?? []);
             }
             catch (IOException failed)
             {
@@ -259,7 +259,7 @@ sealed class GuestService(
     {
         try
         {
-            Roll?.Write(Kept());
+            Store?.Write(Kept());
         }
         catch (IOException failed)
         {
@@ -278,7 +278,7 @@ sealed class GuestService(
                 input => Decide(input with { ExtendLatency = input.ExtendLatency + BorrowedMonitor.PollInterval }), clock, instruments,
                 options with { PollInterval = BorrowedMonitor.PollInterval })
             : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
-        watch.Changed += new GuestPauses(name, clock, History).Saw;
+        watch.Changed += new GuestPauses(name, clock, History).OnChanged;
         return new Watched(name, qmp, watch, Weigh, GrowsAlone, log);
     }
 
@@ -314,12 +314,12 @@ sealed class GuestService(
         readonly Func<Guid, long>? growsAlone;
         readonly ILogger log;
         readonly TaskCompletionSource seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        bool stood;
+        bool wasOnError;
 
         public Watched(string name, string qmp, GuestWatch watch, Func<DiskState, GrowthReply?> weigh, Func<Guid, long>? growsAlone, ILogger log)
         {
             (Name, Qmp, Watch, this.weigh, this.growsAlone, this.log) = (name, qmp, watch, weigh, growsAlone, log);
-            watch.Changed += Remember;
+            watch.Changed += OnChanged;
             running = RunAsync().NoteDefects("a guest's watch");
             async Task RunAsync()
             {
@@ -353,7 +353,7 @@ sealed class GuestService(
                     Name, Qmp, state.Connected ? state.RunStatus : "not connected",
                     // While the monitor is connected, a lost disk has been removed from the guest, so omit it.
                     [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
-                    state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.StandsOnError, ResumeBehaviors.Name(state.Policy.Behavior),
+                    state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.IsPausedOnError, ResumeBehaviors.Name(state.Policy.Behavior),
                     state.Policy.Behavior is ResumeBehavior.Kill ? state.Policy.KillAfter.TotalSeconds : null);
             }
         }
@@ -366,7 +366,7 @@ sealed class GuestService(
             disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [], weigh(disk));
 
         /// <summary>Called after every state change. Logs storage errors, and records each extend's latency once.</summary>
-        void Remember(GuestState state)
+        void OnChanged(GuestState state)
         {
             if (state.Connected || state.Detail == GuestWatch.NoGuest)
             {
@@ -374,10 +374,10 @@ sealed class GuestService(
             }
             lock (guard)
             {
-                if (state.StandsOnError != stood)
+                if (state.IsPausedOnError != wasOnError)
                 {
-                    stood = state.StandsOnError;
-                    log.Tell(stood ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (stood
+                    wasOnError = state.IsPausedOnError;
+                    log.Write(wasOnError ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (wasOnError
                         ? $"is paused on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
                         : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}" : state.Detail));
                 }

@@ -9,11 +9,11 @@ namespace OvirtSpm.Guests;
 /// </summary>
 /// <param name="place">The domain's location, for error messages.</param>
 /// <param name="free">Reads the free bytes of the domain's file system or thin pool.</param>
-/// <param name="most">The maximum size of a volume that is active on this host; null for any other volume.</param>
-sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, long?> most, GrowthRefusals refusals, TimeProvider clock) : IExtendRequests
+/// <param name="maxBytes">The maximum size of a volume that is active on this host; null for any other volume.</param>
+sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, long?> maxBytes, GrowthRefusals refusals, TimeProvider clock) : IExtendRequests
 {
     /// <summary>The free space required to resume a guest; less would be used up immediately.</summary>
-    const long Least = 16 << 20;
+    const long MinFreeBytes = 16 << 20;
 
     /// <summary>A guest that is paused again this soon has hit another limit, such as a quota.</summary>
     static readonly TimeSpan TooSoon = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, 
 
     /// <summary>Reports the volume as allocated up to its maximum size, so that no threshold is ever reached.</summary>
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
-        ValueTask.FromResult<VolumeSizes?>(most(volume) is { } bytes ? new VolumeSizes(bytes, bytes) : null);
+        ValueTask.FromResult<VolumeSizes?>(maxBytes(volume) is { } bytes ? new VolumeSizes(bytes, bytes) : null);
 
     async Task<Refusal?> RefusalAsync(Guid volume, CancellationToken stop)
     {
@@ -43,12 +43,12 @@ sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, 
         {
             return Refusal.Unavailable(failed.Message);
         }
-        if (left < Least)
+        if (left < MinFreeBytes)
         {
             return Refusal.NoSpace(
                 $"{place} is full: {SizeText.Format(left)} are free. Delete volumes or enlarge it; paused guests then resume");
         }
-        if (continued.TryGetValue(volume, out var last) && clock.GetElapsedTime(last.At) < TooSoon && left < last.FreeBytes + Least)
+        if (continued.TryGetValue(volume, out var last) && clock.GetElapsedTime(last.At) < TooSoon && left < last.FreeBytes + MinFreeBytes)
         {
             return Refusal.NoSpace($"{place} rejects writes although {SizeText.Format(left)} are free: a quota may have been reached. "
                 + "Raise it; paused guests then resume");

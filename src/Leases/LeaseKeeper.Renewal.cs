@@ -7,13 +7,13 @@ namespace OvirtSpm.Leases;
 public sealed partial class LeaseKeeper
 {
     /// <summary>The renewal loop: reads the host ids, verifies that our sector is still ours, and rewrites it.</summary>
-    private sealed class Renewal(LeaseKeeper keeper, LookPlan plan)
+    private sealed class Renewal(LeaseKeeper keeper, ReadPlan plan)
     {
         private bool lastWriteSucceeded = true;
         private string lastFailure = "no renewal was attempted";
 
         private TimeSpan? failedAt;
-        private TimeSpan lookedAt = keeper.issuedAt;
+        private TimeSpan hostsReadAt = keeper.issuedAt;
 
         private TimeSpan Due => failedAt + LeaseTiming.RenewalPause
             ?? keeper.issuedAt + (keeper.isHurried() ? TimeSpan.FromSeconds(1) : keeper.timing.RenewalInterval + LeaseTiming.RenewalPause);
@@ -32,7 +32,7 @@ public sealed partial class LeaseKeeper
                 // could renew first, appear current to its own writers, and write while another host is SPM.
                 var (started, before) = (keeper.clock.Now, keeper.issuedAt);
                 var (lost, failure) = !keeper.Deadline.Holds() ? (Expired(), null)
-                    : keeper.Objection?.Invoke() is { } objection ? (null, objection)
+                    : keeper.RenewalVeto?.Invoke() is { } objection ? (null, objection)
                     : await RenewAsync();
                 if (lost is not null)
                 {
@@ -40,7 +40,7 @@ public sealed partial class LeaseKeeper
                 }
 
                 failedAt = failure is null ? null : keeper.clock.Now;
-                if (failure is not null || keeper.clock.Now - before > LeaseTiming.CopyShowsAfter(keeper.timing.IoTimeout))
+                if (failure is not null || keeper.clock.Now - before > LeaseTiming.CloneWatchTime(keeper.timing.IoTimeout))
                 {
                     keeper.steadySince = keeper.clock.Now;
                 }
@@ -75,8 +75,8 @@ public sealed partial class LeaseKeeper
 
         private async ValueTask<(LeaseLost? Lost, string? Failure)> RenewAsync()
         {
-            var ownSectorSuffices = keeper.isHurried() && keeper.clock.Now - lookedAt < keeper.timing.RenewalInterval;
-            var (lost, failure) = ownSectorSuffices ? await LookAtOwnAsync() : await LookAsync();
+            var ownSectorSuffices = keeper.isHurried() && keeper.clock.Now - hostsReadAt < keeper.timing.RenewalInterval;
+            var (lost, failure) = ownSectorSuffices ? await CheckOwnSectorAsync() : await ReadHostsAsync();
             if (lost is not null || failure is not null)
             {
                 return (lost, failure);
@@ -111,13 +111,13 @@ public sealed partial class LeaseKeeper
             return (null, null);
         }
 
-        private async ValueTask<(LeaseLost? Lost, string? Failure)> LookAtOwnAsync()
+        private async ValueTask<(LeaseLost? Lost, string? Failure)> CheckOwnSectorAsync()
         {
             var (error, now, failure) = await keeper.ReadHostAsync(keeper.hostId);
-            return (failure is null ? RenewalCheck.Judge(error, now, keeper.written!, lastWriteSucceeded) : null, failure);
+            return (failure is null ? RenewalCheck.Check(error, now, keeper.written!, lastWriteSucceeded) : null, failure);
         }
 
-        private async ValueTask<(LeaseLost? Lost, string? Failure)> LookAsync()
+        private async ValueTask<(LeaseLost? Lost, string? Failure)> ReadHostsAsync()
         {
             var bytes = plan.NextBytes(keeper.Hosts);
             var area = ArrayPool<byte>.Shared.Rent(bytes);
@@ -131,12 +131,12 @@ public sealed partial class LeaseKeeper
 
             var at = (int)keeper.geometry.HostIdOffset(keeper.hostId);
             var error = HostIdSector.Check(area.AsSpan(at, keeper.geometry.SectorSize), keeper.geometry, keeper.lockspace, keeper.hostId, out var now);
-            var lost = RenewalCheck.Judge(error, now, keeper.written!, lastWriteSucceeded);
+            var lost = RenewalCheck.Check(error, now, keeper.written!, lastWriteSucceeded);
             if (lost is null)
             {
-                keeper.Hosts.Look(area.AsSpan(0, bytes), askedAt, keeper.clock.Now);
-                plan.Looked(bytes);
-                lookedAt = askedAt;
+                keeper.Hosts.Update(area.AsSpan(0, bytes), askedAt, keeper.clock.Now);
+                plan.RecordRead(bytes);
+                hostsReadAt = askedAt;
             }
 
             ArrayPool<byte>.Shared.Return(area);

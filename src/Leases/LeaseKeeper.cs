@@ -69,19 +69,19 @@ public sealed partial class LeaseKeeper
 
     /// <summary>R38: for how long every renewal has succeeded on time; zero while one is late.</summary>
     public TimeSpan SteadyFor =>
-        Deadline.Holds(timing.Expiry - LeaseTiming.CopyShowsAfter(timing.IoTimeout)) ? clock.Now - steadySince : TimeSpan.Zero;
+        Deadline.Holds(timing.Expiry - LeaseTiming.CloneWatchTime(timing.IoTimeout)) ? clock.Now - steadySince : TimeSpan.Zero;
 
     /// <summary>
     /// R27: called before each renewal. While it returns a reason, renewals are skipped, so the leases expire at the deadline.
     /// </summary>
     /// <remarks>Without this veto, a holder whose work is stuck would keep its leases indefinitely.</remarks>
-    public Func<string?>? Objection { get; set; }
+    public Func<string?>? RenewalVeto { get; set; }
 
     /// <summary>
     /// R30: whether a generation held under our name is known to belong to an exited process of this machine. If not, a clone may be using
     /// it.
     /// </summary>
-    public Func<ulong, bool>? IsFormerLife { get; init; }
+    public Func<ulong, bool>? IsOwnGeneration { get; init; }
 
     internal Func<int, ulong, TimeSpan?> WatchdogTimeoutOf => watchdogTimeoutOf;
 
@@ -109,8 +109,8 @@ public sealed partial class LeaseKeeper
                 $"host id {hostId} cannot be joined: an earlier write by this host is still in flight; check the paths to the storage");
         }
 
-        var isRestart = IsFormerLife is not null && Generation == 0;
-        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsFormerLife, isRestart);
+        var isRestart = IsOwnGeneration is not null && Generation == 0;
+        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsOwnGeneration, isRestart);
         JoinOutcome? outcome = null;
         try
         {
@@ -157,7 +157,7 @@ public sealed partial class LeaseKeeper
                         : join.Wrote(clock.Now);
                     break;
                 case JoinEffect.Done { Outcome: JoinOutcome.Joined joined }:
-                    if (await LookAroundAsync() is { } unread)
+                    if (await ReadAllHostsAsync() is { } unread)
                     {
                         return new JoinOutcome.IoFailed($"joining host id {hostId}: {unread}");
                     }
@@ -173,13 +173,13 @@ public sealed partial class LeaseKeeper
 
     /// <summary>R23: fills <see cref="Hosts"/>, so that other hosts are known before the first renewal.</summary>
     /// <returns>Why the lockspace could not be read.</returns>
-    private async ValueTask<string?> LookAroundAsync()
+    private async ValueTask<string?> ReadAllHostsAsync()
     {
         var (area, askedAt) = (ArrayPool<byte>.Shared.Rent(geometry.AlignBytes), clock.Now);
         var failure = await io.ReadAsync(0, area.AsMemory(0, geometry.AlignBytes), timing.IoTimeout);
         if (failure is null)
         {
-            Hosts.Look(area.AsSpan(0, geometry.AlignBytes), askedAt, clock.Now);
+            Hosts.Update(area.AsSpan(0, geometry.AlignBytes), askedAt, clock.Now);
             ArrayPool<byte>.Shared.Return(area);
         }
         return failure;
@@ -220,7 +220,7 @@ public sealed partial class LeaseKeeper
 
         try
         {
-            var renewal = new Renewal(this, new LookPlan(geometry, hostId, choice.Pick(8, "first turn that reads all host ids")));
+            var renewal = new Renewal(this, new ReadPlan(geometry, hostId, choice.Pick(8, "first turn that reads all host ids")));
             var lost = await renewal.RunAsync(stop);
             if (lost.Reason != LeaseLostReason.Stopped)
             {
@@ -288,12 +288,12 @@ public sealed partial class LeaseKeeper
     /// <summary>R25: rereads our sector to verify that it still has our name and generation.</summary>
     public async ValueTask<ConfirmOutcome> ConfirmAsync()
     {
-        var life = Generation;
+        var expected = Generation;
         var (error, record, failure) = await ReadHostAsync(hostId);
-        var ours = error == RecordError.None && record is not null && life != 0 && record.Timestamp != 0
-            && record.OwnerId == (ulong)hostId && record.OwnerGeneration == life && record.Resource.Means(hostName);
+        var ours = error == RecordError.None && record is not null && expected != 0 && record.Timestamp != 0
+            && record.OwnerId == (ulong)hostId && record.OwnerGeneration == expected && record.Resource.Matches(hostName);
         return failure is not null ? ConfirmOutcome.Unknown
-            : ours && Deadline.Holds() && Generation == life ? ConfirmOutcome.Ours
+            : ours && Deadline.Holds() && Generation == expected ? ConfirmOutcome.Ours
             : ConfirmOutcome.NotOurs;
     }
 

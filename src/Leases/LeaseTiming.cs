@@ -71,16 +71,16 @@ public sealed record LeaseTiming
     public static TimeSpan JoinFreeOf(TimeSpan ioTimeout) => 2 * ioTimeout;
 
     /// <summary>R30: 3 T + 0.5 s, within which a live clone has renewed, even if the renewal took T.</summary>
-    public static TimeSpan CopyShowsAfter(TimeSpan ioTimeout) => (3 * ioTimeout) + RenewalPause;
+    public static TimeSpan CloneWatchTime(TimeSpan ioTimeout) => (3 * ioTimeout) + RenewalPause;
 
     /// <summary>R33: for how long after the timestamp of a renewal no rival can have taken that host id.</summary>
     /// <remarks>
-    /// A clone waits for <see cref="CopyShowsAfter"/>. Any other rival waits 8 T + W, but perhaps from the renewal before: the one on
+    /// A clone waits for <see cref="CloneWatchTime"/>. Any other rival waits 8 T + W, but perhaps from the renewal before: the one on
     /// disk may have been issued just before the deadline, and have landed after the rival's last read. Only W is certain then.
     /// </remarks>
     public TimeSpan RestartWindow(TimeSpan ioTimeoutOnDisk)
     {
-        var window = new[] { CopyShowsAfter(ioTimeoutOnDisk), WatchdogTimeout, UnknownHostWatchdog }.Min();
+        var window = new[] { CloneWatchTime(ioTimeoutOnDisk), WatchdogTimeout, UnknownHostWatchdog }.Min();
         return window - window * ClockRatePartsPerMillion / 1_000_000;
     }
 

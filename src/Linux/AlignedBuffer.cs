@@ -62,7 +62,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
             throw new InvalidOperationException("A buffer was released more often than it was acquired: the same memory has two owners.");
         }
 
-        if (before == 1 && (pool is null || !pool.TakeBack(this)))
+        if (before == 1 && (pool is null || !pool.TryReturn(this)))
         {
             Free();
         }

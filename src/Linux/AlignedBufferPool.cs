@@ -52,7 +52,7 @@ public sealed class AlignedBufferPool(long idleBytesMax = 64L << 20) : MemoryPoo
     }
 
     /// <returns>False if the pool is full; the caller must then free the buffer.</returns>
-    internal bool TakeBack(AlignedBuffer buffer)
+    internal bool TryReturn(AlignedBuffer buffer)
     {
         lock (guard)
         {

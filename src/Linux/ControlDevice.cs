@@ -27,7 +27,7 @@ class ControlDevice : IControlDevice
     /// A second open file for <see cref="Aside"/>, so that its hung I/O does not block releasing the SPM lease. Releasing the host id does
     /// wait for it (R8).
     /// </summary>
-    DirectBlockDevice? again;
+    DirectBlockDevice? asideDevice;
     DeviceLane? aside;
     bool closed;
 
@@ -81,7 +81,7 @@ class ControlDevice : IControlDevice
 
     public Task WhenControlWritesReturnedAsync() => Task.WhenAll(leases.WhenWritesReturnedAsync(), metadata.IsValueCreated ? metadata.Value.WhenWritesReturnedAsync() : Task.CompletedTask);
 
-    public Task WhenAllWritesReturnedAsync() => Task.WhenAll(device.WhenWritesReturnedAsync(), again?.WhenWritesReturnedAsync() ?? Task.CompletedTask);
+    public Task WhenAllWritesReturnedAsync() => Task.WhenAll(device.WhenWritesReturnedAsync(), asideDevice?.WhenWritesReturnedAsync() ?? Task.CompletedTask);
 
     public void Dispose()
     {
@@ -89,14 +89,14 @@ class ControlDevice : IControlDevice
         lock (guard)
         {
             closed = true;
-            again?.Dispose();
+            asideDevice?.Dispose();
         }
     }
 
     internal static DeviceLane OpenData(DirectBlockDevice device)
     {
         var lane = device.OpenLane("data", DataThreads);
-        lane.RingPlaces = device.IsBlockDevice && !HasHostsDeviceNodes ? null : new DevicePlaces(RingRequestsMax, RingBytesMax);
+        lane.RingLimiter = device.IsBlockDevice && !HasHostsDeviceNodes ? null : new InFlightLimiter(RingRequestsMax, RingBytesMax);
         return lane;
     }
 
@@ -106,12 +106,12 @@ class ControlDevice : IControlDevice
         var opened = device.OpenAgain();
         lock (guard)
         {
-            if (closed || again is not null)
+            if (closed || asideDevice is not null)
             {
                 opened.Dispose();
                 return aside ?? throw new ObjectDisposedException(nameof(ControlDevice), $"{Path} is closed.");
             }
-            again = opened;
+            asideDevice = opened;
             return aside = opened.OpenLane("aside", threads: 1);
         }
     }

@@ -67,10 +67,10 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     public int OutstandingWrites => Volatile.Read(ref outstandingWrites);
 
     /// <summary>If set, a thread that has a <see cref="Ring"/> submits reads, writes and flushes through it, within these limits.</summary>
-    internal DevicePlaces? RingPlaces { get; set; }
+    internal InFlightLimiter? RingLimiter { get; set; }
 
     /// <summary>The lane is closed and all its I/O has completed.</summary>
-    internal bool IsOver => Volatile.Read(ref running) == 0;
+    internal bool IsStopped => Volatile.Read(ref running) == 0;
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => ReadAsync(offsetBytes, buffer, CancellationToken.None);
 
@@ -186,7 +186,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     Task Queue(DeviceVerb verb, long offsetBytes, long lengthBytes, AlignedBuffer? buffer = null, int bufferOffset = 0)
     {
-        var ring = RingPlaces is not null && RingRequest.Knows(verb) ? Ring.Current : null;
+        var ring = RingLimiter is not null && RingRequest.Supports(verb) ? Ring.Current : null;
         var request = new DeviceRequest(verb, offsetBytes, lengthBytes, buffer, bufferOffset, inline || ring is not null);
         lock (guard)
         {
@@ -214,7 +214,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         }
         else
         {
-            new RingRequest(ring, RingPlaces!, handle.Descriptor, device, request, finishAndLeave).Begin();
+            new RingRequest(ring, RingLimiter!, handle.Descriptor, device, request, finishAndLeave).Begin();
         }
 
         return request.Done;

@@ -101,7 +101,7 @@ public sealed class DirectBlockDevice : IDisposable
         {
             ObjectDisposedException.ThrowIf(closed, this);
             var lane = new DeviceLane(this, handle, name, threads, inline);
-            lanes.RemoveAll(old => old.IsOver);
+            lanes.RemoveAll(old => old.IsStopped);
             lanes.Add(lane);
             return lane;
         }

@@ -23,12 +23,12 @@ sealed unsafe class ForcedWrites : IDisposable
     /// </returns>
     public int? Write(int descriptor, DeviceRequest request)
     {
-        var made = context;
-        if (made == 0 && Libc.syscall(SYS_io_setup, 1, (nint)(&made), 0, 0, 0, 0) != 0)
+        var created = context;
+        if (created == 0 && Libc.syscall(SYS_io_setup, 1, (nint)(&created), 0, 0, 0, 0) != 0)
         {
             return null;
         }
-        context = made;
+        context = created;
         var call = new Call
         {
             Code = IOCB_CMD_PWRITE, Flags = Libc.RWF_DSYNC, Descriptor = descriptor, Address = request.Address, LengthBytes = request.LengthBytes, OffsetBytes = request.OffsetBytes,

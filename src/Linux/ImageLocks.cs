@@ -26,9 +26,9 @@ static class ImageLocks
         foreach (var change in changes)
         {
             // Errors are ignored: on a file system without locks, QEMU holds none either.
-            _ = Ask(file, Libc.F_OFD_SETLK, Libc.F_RDLCK, Refuses + change);
+            _ = LockCall(file, Libc.F_OFD_SETLK, Libc.F_RDLCK, Refuses + change);
         }
-        return changes.All(change => Ask(file, Libc.F_OFD_GETLK, Libc.F_WRLCK, Uses + change) == Libc.F_UNLCK);
+        return changes.All(change => LockCall(file, Libc.F_OFD_GETLK, Libc.F_WRLCK, Uses + change) == Libc.F_UNLCK);
     }
 
     /// <summary>
@@ -49,7 +49,7 @@ static class ImageLocks
     }
 
     /// <returns>For F_OFD_GETLK, the type of the conflicting lock. F_UNLCK if there is none or the call failed.</returns>
-    static unsafe short Ask(SafeFileHandle file, int command, short type, long at)
+    static unsafe short LockCall(SafeFileHandle file, int command, short type, long at)
     {
         var wanted = new FileLock { Type = type, Whence = Libc.SEEK_SET, Start = at, Length = 1 };
         return Libc.fcntl((int)file.DangerousGetHandle(), command, &wanted) == 0 ? wanted.Type : Libc.F_UNLCK;

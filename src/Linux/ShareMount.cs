@@ -63,7 +63,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     static IEnumerable<string> PointsOf(IEnumerable<string> fstab) => fstab
         .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
         .Where(words => words.Length >= 3 && !words[0].StartsWith('#') && words[1].StartsWith('/') && words[1] != "/")
-        .Select(words => Plain(words[1]).TrimEnd('/'));
+        .Select(words => Unescape(words[1]).TrimEnd('/'));
 
     /// <summary>Returns why this mount's locks cannot be trusted to keep two hosts from writing at once.</summary>
     /// <returns>Null if they can, or if the file system is local.</returns>
@@ -89,11 +89,11 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         var words = line.Split(' ');
         var dash = Array.IndexOf(words, "-");
         return dash < 6 || words.Length < dash + 4 ? null
-            : new ShareMount(Plain(words[4]), words[dash + 1], Plain(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
+            : new ShareMount(Unescape(words[4]), words[dash + 1], Unescape(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
     }
 
     /// <summary>Decodes octal escapes, such as \040 for a space.</summary>
-    static string Plain(string word) => Octal().Replace(word, code => $"{(char)Convert.ToInt32(code.Groups[1].Value, 8)}");
+    static string Unescape(string word) => Octal().Replace(word, code => $"{(char)Convert.ToInt32(code.Groups[1].Value, 8)}");
 
     [GeneratedRegex(@"\\([0-7]{3})")]
     private static partial Regex Octal();

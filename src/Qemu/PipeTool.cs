@@ -10,12 +10,12 @@ sealed class PipeTool : IAsyncDisposable
     readonly TimeProvider clock;
 
     /// <param name="package">The package that provides the program, for the error message.</param>
-    /// <param name="makesFiles">The program creates files, so it keeps this process's privileges.</param>
-    public PipeTool(string program, string package, IEnumerable<string> arguments, TimeProvider clock, bool makesFiles = false)
+    /// <param name="createsFiles">The program creates files, so it keeps this process's privileges.</param>
+    public PipeTool(string program, string package, IEnumerable<string> arguments, TimeProvider clock, bool createsFiles = false)
     {
         var missing = $"{program} is not installed; it is needed to unpack this file. Install {package}.";
         // Use the C locale, because the program's messages are parsed.
-        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, makesFiles);
+        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, createsFiles);
         (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);
     }
 
@@ -29,7 +29,7 @@ sealed class PipeTool : IAsyncDisposable
     {
         await Input.DisposeAsync();
         await process.WaitForExitAsync(stop);
-        return process.ExitCode == 0 ? null : await complaint.SentenceAsync(clock) is { Length: > 0 } said ? said
+        return process.ExitCode == 0 ? null : await complaint.SentenceAsync(clock) is { Length: > 0 } message ? message
             : $"it exited with {process.ExitCode}";
     }
 

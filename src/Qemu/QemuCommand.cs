@@ -13,13 +13,13 @@ static class QemuCommand
     /// <param name="alsoGood">A nonzero exit code that reports a finding rather than a failure.</param>
     /// <param name="what">The operation and the volume, for error messages.</param>
     /// <param name="directory">The working directory, which contains the sockets.</param>
-    /// <param name="makesFiles">As for <see cref="QemuProcess"/>.</param>
+    /// <param name="createsFiles">As for <see cref="QemuProcess"/>.</param>
     public static async Task<string> RunAsync(
-        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool makesFiles = false)
+        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool createsFiles = false)
     {
         using var process = QemuProcess.Start("qemu-img", arguments, directory,
             "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "
-            + "Install qemu-utils, or use raw volumes.", makesFiles: makesFiles);
+            + "Install qemu-utils, or use raw volumes.", createsFiles: createsFiles);
         var complaint = process.StandardError.ReadToEndAsync(CancellationToken.None);
         var output = ReadAsync(process.StandardOutput, progress);
         await process.WaitOrKillAsync(stop);

@@ -36,7 +36,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public async Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop)
     {
         await using var served = await ServeAsync([image], null, _ => false);
-        var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory, ["check", "--output=json", Alone(served, image)], null, stop, LeaksOnly);
+        var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory, ["check", "--output=json", WithoutBacking(served, image)], null, stop, LeaksOnly);
         return Read(report, "image-end-offset", $"volume {image.Volume}");
     }
 
@@ -82,7 +82,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
         if (chain[1].Format == VolumeFormat.Cow)
         {
-            await ImageBitmaps.CarryAsync(served.Directory, Alone(served, chain[0]), Alone(served, chain[1]), stop);
+            await ImageBitmaps.CarryAsync(served.Directory, WithoutBacking(served, chain[0]), WithoutBacking(served, chain[1]), stop);
         }
         await served.FlushAsync();
     }
@@ -118,7 +118,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public async Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop)
     {
         await using var served = await ServeAsync([image], mayWrite, _ => true);
-        using var info = JsonDocument.Parse(await QemuCommand.RunAsync($"reading volume {image.Volume}", served.Directory, ["info", "--output=json", Alone(served, image)], null, stop));
+        using var info = JsonDocument.Parse(await QemuCommand.RunAsync($"reading volume {image.Volume}", served.Directory, ["info", "--output=json", WithoutBacking(served, image)], null, stop));
         if (info.RootElement.GetProperty("virtual-size").GetInt64() is var has && has >= capacityBytes)
         {
             return has; // an earlier attempt has already resized it
@@ -129,14 +129,14 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
             // ("Operation not supported").
             await QemuCommand.RunAsync(
                 $"removing the bitmap '{bitmap}', which backups can no longer use, from volume {image.Volume}",
-                served.Directory, ["bitmap", "--remove", Alone(served, image), bitmap], null, stop);
+                served.Directory, ["bitmap", "--remove", WithoutBacking(served, image), bitmap], null, stop);
         }
-        await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", Alone(served, image), $"{capacityBytes}"], null, stop);
+        await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", WithoutBacking(served, image), $"{capacityBytes}"], null, stop);
         await served.FlushAsync();
         return capacityBytes;
     }
 
-    public async Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
+    public async Task SetBackingAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
     {
         await using var served = await ServeAsync([image], mayWrite, _ => true);
         string[] named = parent is null ? ["-b", ""] : ["-b", parent.Volume, "-F", Name(parent.Format)];
@@ -150,7 +150,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         ServedLayers.ServeAsync(space, server, scratch, clock, layers, mayWrite, writable);
 
     /// <summary>Returns the QEMU file name that opens a qcow2 image without its backing chain.</summary>
-    static string Alone(ServedLayers served, ImageLayer image) =>
+    static string WithoutBacking(ServedLayers served, ImageLayer image) =>
         "json:" + JsonSerializer.Serialize(new Dictionary<string, object?>
         {
             ["driver"] = "qcow2",

@@ -14,18 +14,18 @@ static class QemuProcess
     /// <param name="directory">
     /// The working directory. The tool opens the sockets there by relative name, so it needs no access to the parent directories.
     /// </param>
-    /// <param name="otherwise">The error message if the program is not installed.</param>
+    /// <param name="missingMessage">The error message if the program is not installed.</param>
     /// <param name="talks">The caller writes to the tool's standard input.</param>
-    /// <param name="makesFiles">
+    /// <param name="createsFiles">
     /// The tool creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
     /// <exception cref="Refusal">It cannot be started.</exception>
-    public static Process Start(string program, IEnumerable<string> arguments, string directory, string otherwise, bool talks = false, bool makesFiles = false)
+    public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage, bool talks = false, bool createsFiles = false)
     {
         // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.
-        var found = Find(program) ?? throw Refusal.Unavailable(otherwise);
-        return parent.StartAsync([.. makesFiles ? [] : ToolUser.Options, "--", found, .. arguments],
-            $"a killed spm would leave {program} behind", directory, talks: talks).GetAwaiter().GetResult();
+        var found = Find(program) ?? throw Refusal.Unavailable(missingMessage);
+        return parent.StartAsync([.. createsFiles ? [] : ToolUser.Options, "--", found, .. arguments],
+            $"a killed spm would leave {program} behind", directory, keepInputOpen: talks).GetAwaiter().GetResult();
     }
 
     public static string? Find(string program) => ProcessRunner.Find(program);

@@ -39,7 +39,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         var address = await daemon.ExportAsync(stop);
         await QemuCommand.RunAsync(
             $"exporting volume {chain[0].Volume}", served.Directory, ["convert", "-p", "-f", "raw", "-O", QemuImageTool.Name(format), .. Options(format), address, path], progress, stop,
-            makesFiles: true);
+            createsFiles: true);
     }
 
     public async Task<IRawDisk> OpenAsync(ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, CancellationToken stop)
@@ -77,7 +77,7 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         }
         await using var served = ServedFile.Serve(server, scratch, source);
         await QemuCommand.RunAsync(
-            $"converting {source.Name}", served.Directory, ["convert", "-p", "-O", QemuImageTool.Name(format), .. Options(format), served.Address, path], progress, stop, makesFiles: true);
+            $"converting {source.Name}", served.Directory, ["convert", "-p", "-O", QemuImageTool.Name(format), .. Options(format), served.Address, path], progress, stop, createsFiles: true);
     }
 
     /// <summary>Without force_size, QEMU rounds a VHD's size up to a CHS geometry.</summary>

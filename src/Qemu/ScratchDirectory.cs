@@ -13,7 +13,7 @@ sealed class ScratchDirectory : IDisposable
     const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>A directory without a lock file may still be being created, until it reaches this age.</summary>
-    static readonly TimeSpan Newborn = TimeSpan.FromMinutes(1);
+    static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(1);
 
     readonly FileStream inUse;
 
@@ -85,7 +85,7 @@ sealed class ScratchDirectory : IDisposable
                 using var inUse = TryLock(directory, FileMode.Open);
                 if (inUse is not null || IsAbandoned(directory))
                 {
-                    EndTools(directory);
+                    KillTools(directory);
                     Remove(directory);
                 }
             }
@@ -122,7 +122,7 @@ sealed class ScratchDirectory : IDisposable
     {
         try
         {
-            return !File.Exists(System.IO.Path.Combine(directory, LockName)) && DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > Newborn;
+            return !File.Exists(System.IO.Path.Combine(directory, LockName)) && DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > GracePeriod;
         }
         catch (IOException)
         {
@@ -133,7 +133,7 @@ sealed class ScratchDirectory : IDisposable
     /// <summary>
     /// Kills the QEMU tools that use the directory as their working directory or in an argument. Other programs are left alone.
     /// </summary>
-    static void EndTools(string directory)
+    static void KillTools(string directory)
     {
         bool IsTool(int pid)
         {

@@ -16,7 +16,7 @@ sealed class StorageDaemon : IAsyncDisposable
     const string SocketName = "chain.sock";
 
     static readonly TimeSpan QuitLimit = TimeSpan.FromSeconds(10);
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     readonly Process process;
     readonly QmpSession session;
@@ -68,7 +68,7 @@ sealed class StorageDaemon : IAsyncDisposable
     {
         try
         {
-            return await OfferAsync(writable, stop);
+            return await StartExportAsync(writable, stop);
         }
         catch (QmpCommandException failed)
         {
@@ -82,7 +82,7 @@ sealed class StorageDaemon : IAsyncDisposable
     /// <summary>The full path of the export's socket.</summary>
     public string Socket => Path.Combine(Directory, SocketName);
 
-    async Task<string> OfferAsync(bool writable, CancellationToken stop)
+    async Task<string> StartExportAsync(bool writable, CancellationToken stop)
     {
         await session.ExecuteAsync("nbd-server-start", json =>
         {
@@ -163,7 +163,7 @@ sealed class StorageDaemon : IAsyncDisposable
                     return;
                 default:
                     progress.Report(Share(job));
-                    await Task.Delay(LookInterval, clock, stop);
+                    await Task.Delay(PollInterval, clock, stop);
                     break;
             }
         }

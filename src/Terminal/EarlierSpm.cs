@@ -12,7 +12,7 @@ static class EarlierSpm
         {
             return await pool.AskAsync(request, null, stop);
         }
-        catch (Refusal unknown) when (unknown.IsUnknownThere && pool is NodeClient node)
+        catch (Refusal unknown) when (unknown.IsUnknownRoute && pool is NodeClient node)
         {
             throw (await node.AskAsync(new GetDomainRequest(), null, stop)).Space.State is null
                 ? Refusal.Unsupported($"the node on '{(await node.StatusAsync()).Name}' runs an earlier release. Upgrade all hosts first.")

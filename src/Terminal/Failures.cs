@@ -28,21 +28,21 @@ static class Failures
         }
         catch (Refusal refusal)
         {
-            return Tell(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host);
+            return Report(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host);
         }
         catch (OperationCanceledException stopped)
         {
-            return Tell(stopped is WorkCancelledException ? stopped.Message : "stopped.", Stopped);
+            return Report(stopped is WorkCancelledException ? stopped.Message : "stopped.", Stopped);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            return Tell(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message,
+            return Report(failed is UnauthorizedAccessException ? $"{failed.Message} Run this command as root." : failed.Message,
                 nameof(RefusalCode.Unavailable));
         }
         catch (Exception broken) when (Environment.GetEnvironmentVariable("SPM_TRACE") is null)
         {
             // An unexpected exception is a bug and aborts the command. The stack trace is printed only if SPM_TRACE is set.
-            return Tell(
+            return Report(
                 $"internal error (a bug in this program): {broken.GetType().Name}: {broken.Message} Nothing more will be written. "
                 + "Run the command again with SPM_TRACE=1 and report the output.",
                 Defect);
@@ -61,7 +61,7 @@ static class Failures
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
     /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
     /// <returns>The exit code.</returns>
-    public static int Tell(string message, string code, string? reason = null, string? host = null)
+    public static int Report(string message, string code, string? reason = null, string? host = null)
     {
         code = reason == Defects.Reason ? Defect : code;
         var mode = current.Value ?? new Mode(Json: false);
@@ -82,9 +82,9 @@ static class Failures
         return ExitCode(code, Environment.GetEnvironmentVariable("SPM_EXIT_CODES"));
     }
 
-    /// <param name="wish">The value of SPM_EXIT_CODES. Detailed codes are opt-in, because existing scripts may compare with 1.</param>
-    internal static int ExitCode(string code, string? wish) =>
-        code == nameof(RefusalCode.Invalid) ? 2 : wish == "detailed" ? detailed[code] : 1;
+    /// <param name="setting">The value of SPM_EXIT_CODES. Detailed codes are opt-in, because existing scripts may compare with 1.</param>
+    internal static int ExitCode(string code, string? setting) =>
+        code == nameof(RefusalCode.Invalid) ? 2 : setting == "detailed" ? detailed[code] : 1;
 
     sealed record Mode(bool Json)
     {

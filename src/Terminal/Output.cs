@@ -16,7 +16,7 @@ static class Output
         (to ?? Console.Out).WriteLine(JsonSerializer.Serialize(value, WireJson.Options));
     }
 
-    public static void Say<T>(bool asJson, T reply, string sentence)
+    public static void Print<T>(bool asJson, T reply, string sentence)
     {
         if (asJson)
         {

@@ -7,14 +7,14 @@ namespace OvirtSpm.Terminal;
 static class Sizes
 {
     /// <summary>A smaller size without a unit is probably a mistake, and causes a warning.</summary>
-    const long SmallestMeant = 1 << 20;
+    const long SmallestPlausible = 1 << 20;
 
     public static long Parse(string text) => text.TrimStart().StartsWith('+')
         ? throw Refusal.Invalid($"'{text}' is an increment; an absolute size is expected here, for example 8G.")
         : Read(text);
 
     /// <summary>Parses an absolute size or, with a leading '+', an increment, as lvextend and qemu-img do.</summary>
-    public static SizeChange ParseChange(string text) => new(Read(text), IsMore: text.TrimStart().StartsWith('+'));
+    public static SizeChange ParseChange(string text) => new(Read(text), IsIncrement: text.TrimStart().StartsWith('+'));
 
     static long Read(string text)
     {
@@ -23,7 +23,7 @@ static class Sizes
         {
             throw Refusal.Invalid(SizeText.Explain(error, text, DomainLimits.LargestDiskBytes) + ".");
         }
-        if (bytes < SmallestMeant && char.IsAsciiDigit(text.TrimEnd()[^1]))
+        if (bytes < SmallestPlausible && char.IsAsciiDigit(text.TrimEnd()[^1]))
         {
             Console.Error.WriteLine($"spm: warning: '{text}' has no unit, so it is {bytes} bytes. Did you mean {text.Trim()}G?");
         }
@@ -31,9 +31,9 @@ static class Sizes
     }
 }
 
-/// <param name="IsMore">Whether the value is an increment rather than an absolute size.</param>
-readonly record struct SizeChange(long Bytes, bool IsMore)
+/// <param name="IsIncrement">Whether the value is an increment rather than an absolute size.</param>
+readonly record struct SizeChange(long Bytes, bool IsIncrement)
 {
     /// <param name="present">The current size in bytes.</param>
-    public long From(long present) => IsMore ? present + Bytes : Bytes;
+    public long From(long present) => IsIncrement ? present + Bytes : Bytes;
 }

@@ -11,32 +11,32 @@ static class TerminalProgress
     {
         if (quiet || Console.IsErrorRedirected)
         {
-            return await act(new Share(quiet ? _ => { } : why => Console.Error.WriteLine($"spm: {PlainText.Indented(why)}")));
+            return await act(new Tracker(quiet ? _ => { } : why => Console.Error.WriteLine($"spm: {PlainText.Indented(why)}")));
         }
         var console = PlainConsole.Terminal(onError: true);
-        var share = new Share(why => console.MarkupLineInterpolated($"spm: {PlainText.Line(why)}"));
+        var tracker = new Tracker(why => console.MarkupLineInterpolated($"spm: {PlainText.Line(why)}"));
         // Clear the bar at the end; the command prints the result.
         return await console.Progress().AutoClear(true).Columns(new TaskDescriptionColumn(), new ProgressBarColumn(), new PercentageColumn(), new RemainingTimeColumn())
             .StartAsync(async bars =>
             {
                 var bar = bars.AddTask(Markup.Escape(what), maxValue: 1);
-                var running = act(share);
+                var running = act(tracker);
                 while (!running.IsCompleted)
                 {
                     await Task.WhenAny(running, Task.Delay(Interval));
-                    bar.Value = share.Done;
+                    bar.Value = tracker.Done;
                 }
                 return await running;
             });
     }
 
-    sealed class Share(Action<string> say) : IWaitProgress
+    sealed class Tracker(Action<string> report) : IWaitProgress
     {
         double done;
 
         public double Done => Volatile.Read(ref done);
 
-        public void Waits(string why) => say(why);
+        public void ReportWait(string why) => report(why);
 
         public void Report(double value) => Volatile.Write(ref done, value);
     }

@@ -69,9 +69,9 @@ sealed class RequestDeduplicator(OperationJournal journal)
                 _ => await act(id),
             };
         }
-        catch (Refusal verdict) when (verdict.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
+        catch (Refusal refusal) when (refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
         {
-            Remember(id, verdict);
+            Remember(id, refusal);
             throw;
         }
         finally
@@ -83,11 +83,11 @@ sealed class RequestDeduplicator(OperationJournal journal)
         }
     }
 
-    void Remember(RequestId id, Refusal verdict)
+    void Remember(RequestId id, Refusal refusal)
     {
         lock (gate)
         {
-            refused[id] = verdict;
+            refused[id] = refusal;
             refusedOrder.Enqueue(id);
             while (refusedOrder.Count > RememberedRefusals)
             {

@@ -22,7 +22,7 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
         }
     }
 
-    public void Saw(PoolSpace space)
+    public void Observe(PoolSpace space)
     {
         (SpaceLevel Before, SpaceWatch Now) step;
         lock (guard)
@@ -31,28 +31,28 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
         }
         if (step.Now.Level > step.Before)
         {
-            Tell(step.Now.Level == SpaceLevel.Full ? LogLevel.Error : LogLevel.Warning, Say(space, step.Now));
+            Report(step.Now.Level == SpaceLevel.Full ? LogLevel.Error : LogLevel.Warning, Describe(space, step.Now));
         }
         else if (step.Now.Level < step.Before)
         {
-            Tell(LogLevel.Information,
+            Report(LogLevel.Information,
                 $"free space has recovered: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
         }
     }
 
-    void Tell(LogLevel level, string what)
+    void Report(LogLevel level, string what)
     {
-        log.Tell(level, $"space: {what}");
+        log.Write(level, $"space: {what}");
         OnLevel?.Invoke(what);
     }
 
     /// <summary>The warning to show to users; null while space is ample.</summary>
-    public static string? Warning(PoolSpace space, SpaceWatch watch) => watch.Level == SpaceLevel.Ample ? null : Say(space, watch);
+    public static string? Warning(PoolSpace space, SpaceWatch watch) => watch.Level == SpaceLevel.Ample ? null : Describe(space, watch);
 
     static string Elsewhere(PoolSpace space) => space.UnseenBytes == 0 ? ""
         : $" ({SizeText.Format(space.UnseenBytes)} more on devices that this host cannot see)";
 
-    static string Say(PoolSpace space, SpaceWatch watch)
+    static string Describe(PoolSpace space, SpaceWatch watch)
     {
         var free = $"{SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free{Elsewhere(space)}";
         return watch.Level switch

@@ -57,7 +57,7 @@ public sealed class VolumeExportTests : IDisposable
     public async Task The_write_of_an_arriving_guest_waits_for_its_turn_however_long_that_takes()
     {
         var export = Volume();
-        await export.TurnAsync(readOnly: true, export.SizeBytes);
+        await export.SetAccessAsync(readOnly: true, export.SizeBytes);
         export.StandBy(() => Task.FromResult(Table(192, seqno: 2)));
         using var gone = new CancellationTokenSource();
         var kept = export.WriteAsync(0, Filled(KiB, 1), false, default).AsTask();
@@ -66,7 +66,7 @@ public sealed class VolumeExportTests : IDisposable
         await gone.CancelAsync();
         Assert.NotEqual(NbdError.None, await lost);
         Assert.Equal(1, export.HeldWrites);
-        await export.TurnAsync(readOnly: false, export.SizeBytes);
+        await export.SetAccessAsync(readOnly: false, export.SizeBytes);
         Assert.Equal(NbdError.None, await kept);
         Assert.DoesNotContain((byte)2, device.Bytes);
     }

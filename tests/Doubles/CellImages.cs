@@ -81,7 +81,7 @@ sealed class CellImages(ILun lun) : IImageTool
         return capacityBytes;
     }
 
-    public Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
+    public Task SetBackingAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop)
     {
         RefuseAt("name");
         return NameAsync(image.Segments, parent is null ? Guid.Empty : Guid.Parse(parent.Volume));

@@ -51,10 +51,10 @@ public sealed class BadInputTests
 
         foreach (var refused in (Func<Task>[])[
             () => spm.CreateAsync(parent: top.Volume), () => spm.AskAsync(new VolumeChange.Merge { Volume = top.Volume }), () => spm.AskAsync(new VolumeChange.Resize(128 * MiB) { Volume = top.Volume }),
-            () => spm.AskAsync(new VolumeChange.Share { Volume = top.Volume }), () => spm.CreateAsync(volume: top.Volume),
+            () => spm.AskAsync(new VolumeChange.MakeTemplate { Volume = top.Volume }), () => spm.CreateAsync(volume: top.Volume),
             // Whatever would change or remove what the damaged one is based on.
             () => spm.AskAsync(new DeleteVolumeRequest(disk.Volume)), () => spm.AskAsync(new VolumeChange.Resize(128 * MiB) { Volume = disk.Volume }),
-            () => spm.AskAsync(new VolumeChange.Share { Volume = disk.Volume }),
+            () => spm.AskAsync(new VolumeChange.MakeTemplate { Volume = disk.Volume }),
         ])
         {
             Assert.Equal(RefusalCode.Conflict, (await Assert.ThrowsAsync<Refusal>(refused)).Code);
@@ -145,7 +145,7 @@ public sealed class BadInputTests
         spm = await share.LeadAsync(2, cells: true);
         Assert.Contains("2 disks have a volume with this uuid", Assert.Single(Assert.Single(await share.ListAsync()).Problems));
         foreach (var refused in (Func<Task>[])[
-            () => spm.AskAsync(new DeleteVolumeRequest("twice")), () => spm.AskAsync(new VolumeChange.Describe("once") { Volume = "twice" }),
+            () => spm.AskAsync(new DeleteVolumeRequest("twice")), () => spm.AskAsync(new VolumeChange.Rename("once") { Volume = "twice" }),
             () => spm.AskAsync(new VolumeChange.Set(NextGeneration: true) { Volume = "twice" }), () => spm.CreateAsync(parent: "twice"),
         ])
         {

@@ -67,7 +67,7 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
         return capacityBytes;
     }
 
-    public Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop) =>
+    public Task SetBackingAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop) =>
         ChangeAsync(image.Volume, image.Segments, mayWrite, block => (parent is null ? Guid.Empty : Guid.Parse(parent.Volume)).TryWriteBytes(block));
 
     async Task ChangeAsync(string volume, IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Change change)

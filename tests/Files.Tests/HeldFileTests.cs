@@ -28,7 +28,7 @@ public sealed class HeldFileTests
                 () => spm.AskAsync(new VolumeChange.Collapse { Volume = top }),
                 () => spm.AskAsync(new VolumeChange.Resize(256 * MiB) { Volume = top }),
                 () => spm.AskAsync(new VolumeChange.Reduce { Volume = top }),
-                () => spm.AskAsync(new VolumeChange.Share { Volume = raw.Volume }),
+                () => spm.AskAsync(new VolumeChange.MakeTemplate { Volume = raw.Volume }),
                 () => spm.AskAsync(new ExtendVolumeRequest(128 * MiB, null, null, null) { Volume = raw.Volume }),
                 () => spm.AskAsync(new DeleteVolumeRequest(top)),
                 () => spm.AskAsync(new DeleteVolumeRequest(raw.Volume, Wipe: true)),
@@ -39,9 +39,9 @@ public sealed class HeldFileTests
                 var refusal = await Assert.ThrowsAsync<Refusal>(refused);
                 Assert.True(refusal.Code == RefusalCode.Conflict && refusal.Message.Contains("open in a program", StringComparison.Ordinal), refusal.Message);
             }
-            await spm.AskAsync(new VolumeChange.Describe("still possible") { Volume = disk });
+            await spm.AskAsync(new VolumeChange.Rename("still possible") { Volume = disk });
         }
-        await spm.AskAsync(new VolumeChange.Describe("") { Volume = disk }).ContinueWith(_ => { });
+        await spm.AskAsync(new VolumeChange.Rename("") { Volume = disk }).ContinueWith(_ => { });
         Assert.Equal(before.Split('\n').Length, DomainState.Names(share.Path).Split('\n').Length);
         Assert.Equal(disk, (await spm.AskAsync(new VolumeChange.Collapse { Volume = top })).Volume);
     }

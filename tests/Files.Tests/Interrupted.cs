@@ -29,9 +29,9 @@ static class Interrupted
         ["merge middle"] = spm => spm.AskAsync(new VolumeChange.Merge { Volume = Middle }),
         ["resize"] = spm => spm.AskAsync(new VolumeChange.Resize(128 * MiB) { Volume = Top }),
         ["extend raw"] = spm => spm.AskAsync(new ExtendVolumeRequest(16 * MiB, null, null, null) { Volume = Raw }),
-        ["rename"] = spm => spm.AskAsync(new VolumeChange.Describe("other") { Volume = Top }),
-        ["rename template"] = spm => spm.AskAsync(new VolumeChange.Describe("other") { Volume = Template }),
-        ["make template"] = spm => spm.AskAsync(new VolumeChange.Share { Volume = Raw }),
+        ["rename"] = spm => spm.AskAsync(new VolumeChange.Rename("other") { Volume = Top }),
+        ["rename template"] = spm => spm.AskAsync(new VolumeChange.Rename("other") { Volume = Template }),
+        ["make template"] = spm => spm.AskAsync(new VolumeChange.MakeTemplate { Volume = Raw }),
         ["set"] = spm => spm.AskAsync(new VolumeChange.Set(Description: "said") { Volume = Top }),
     };
 
@@ -104,7 +104,7 @@ static class Interrupted
         await spm.CreateAsync(volume: Raw, format: "raw", size: 8 * MiB);
         await spm.CreateAsync(volume: Template, alias: "template");
         Put(share, Template, 9, 9);
-        await spm.AskAsync(new VolumeChange.Share { Volume = Template });
+        await spm.AskAsync(new VolumeChange.MakeTemplate { Volume = Template });
         await spm.CreateAsync(parent: Template, volume: Clone);
         Put(share, Clone, 0, 8);
         await spm.StopAsync();

@@ -40,7 +40,7 @@ public sealed class StepTests
         }
         var disk = await Count("create", spm.CreateAsync());
         var top = await Count("snapshot", spm.CreateAsync(parent: disk.Volume));
-        await Count("rename", spm.AskAsync(new VolumeChange.Describe("other") { Volume = disk.Volume }));
+        await Count("rename", spm.AskAsync(new VolumeChange.Rename("other") { Volume = disk.Volume }));
         await Count("resize", spm.AskAsync(new VolumeChange.Resize(128 << 20) { Volume = top.Volume }));
         await Count("merge", spm.AskAsync(new VolumeChange.Merge { Volume = top.Volume }));
         await Count("delete", spm.AskAsync(new DeleteVolumeRequest(disk.Volume)));

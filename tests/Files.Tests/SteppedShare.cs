@@ -23,7 +23,7 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => Look(() => inner.ListAsync(folder, texts));
 
-    public Task<ImageEntry?> LookAsync(string path) => Look(() => inner.LookAsync(path));
+    public Task<ImageEntry?> StatAsync(string path) => Look(() => inner.StatAsync(path));
 
     public Task<byte[]?> ReadAsync(string path) => Look(() => inner.ReadAsync(path));
 
@@ -33,11 +33,11 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => Change($"write {path}", () => inner.WriteAsync(path, bytes));
 
-    public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => Change($"make {path}", () => inner.MakeFileAsync(path, sizeBytes, isWhole));
+    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) => Change($"make {path}", () => inner.CreateFileAsync(path, sizeBytes, isWhole));
 
     public Task ResizeAsync(string path, long sizeBytes) => Change($"resize {path}", () => inner.ResizeAsync(path, sizeBytes));
 
-    public Task<bool> MakeFolderAsync(string path) => Change($"mkdir {path}", () => inner.MakeFolderAsync(path));
+    public Task<bool> CreateFolderAsync(string path) => Change($"mkdir {path}", () => inner.CreateFolderAsync(path));
 
     public Task<MoveOutcome> MoveAsync(string from, string to) => Change($"move {from} to {to}", () => inner.MoveAsync(from, to));
 
@@ -51,7 +51,7 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public IControlDevice OpenRecords(string path, bool readOnly, int sectorSize) => inner.OpenRecords(path, readOnly, sectorSize);
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes) => new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, mostBytes));
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) => new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
 
     public void Dispose() => inner.Dispose();
 

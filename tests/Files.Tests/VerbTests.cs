@@ -49,10 +49,10 @@ public sealed class VerbTests
         using var share = await TestShare.CreateAsync();
         var spm = await share.LeadAsync();
         var template = await spm.CreateAsync();
-        await spm.AskAsync(new VolumeChange.Share { Volume = template.Volume });
+        await spm.AskAsync(new VolumeChange.MakeTemplate { Volume = template.Volume });
         await spm.CreateAsync(template.Volume, alias: "db");
-        await spm.AskAsync(new VolumeChange.Freeze("monday") { Volume = "db" });
-        await spm.AskAsync(new VolumeChange.Freeze("tuesday") { Volume = "db" });
+        await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "db" });
+        await spm.AskAsync(new VolumeChange.CreateSnapshot("tuesday") { Volume = "db" });
 
         await spm.AskAsync(new DeleteVolumeRequest("db", Wipe: true, WithSnapshots: true));
         Assert.Equal(template.Volume, Assert.Single(await share.ListAsync()).Volume);
@@ -189,7 +189,7 @@ public sealed class VerbTests
         var made = await spm.CreateAsync(alias: "old");
         var before = await File.ReadAllBytesAsync(share.FileOf(made.Volume));
 
-        await spm.AskAsync(new VolumeChange.Describe("neü") { Volume = "old" });
+        await spm.AskAsync(new VolumeChange.Rename("neü") { Volume = "old" });
         await spm.AskAsync(new VolumeChange.Set(Legality: "illegal", NextGeneration: true) { Volume = made.Volume });
 
         var now = Assert.Single(await share.ListAsync());
@@ -237,7 +237,7 @@ public sealed class VerbTests
         var spm = await share.LeadAsync();
         var template = await spm.CreateAsync(alias: "debian");
         Qemu.Write(share.FileOf(template.Volume), 9, "0", "1M");
-        await spm.AskAsync(new VolumeChange.Share { Volume = "debian" });
+        await spm.AskAsync(new VolumeChange.MakeTemplate { Volume = "debian" });
         var (one, two) = (await spm.CreateAsync(parent: "debian"), await spm.CreateAsync(parent: "debian"));
 
         foreach (var made in (VolumeReply[])[one, two])
@@ -250,7 +250,7 @@ public sealed class VerbTests
         Assert.Equal(3, (await share.ListAsync()).Count);
         Assert.Equal(RefusalCode.Conflict, (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new DeleteVolumeRequest("debian")))).Code);
 
-        await spm.AskAsync(new VolumeChange.Describe("debian 13") { Volume = "debian" });
+        await spm.AskAsync(new VolumeChange.Rename("debian 13") { Volume = "debian" });
         Assert.Equal("debian 13", (await share.ListAsync()).Single(volume => volume.Volume == template.Volume).Alias);
         await spm.AskAsync(new DeleteVolumeRequest(one.Volume));
         await spm.AskAsync(new DeleteVolumeRequest(two.Volume));

@@ -103,11 +103,11 @@ public class GrowthPolicyTests
     [Fact]
     public void The_arithmetic_shows_every_figure_of_the_worked_example()
     {
-        var weighed = GrowthPolicy.Default.Weigh(400.0 * MiB, TenMilliseconds);
+        var weighed = GrowthPolicy.Default.Compute(400.0 * MiB, TenMilliseconds);
         Assert.Equal((16 * MiB, 64 * MiB, 64 * MiB), (weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes));
         Assert.Equal((400 * MiB, 128 * MiB, 512 * MiB), (weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.ChunkBytes));
         Assert.True(weighed.IsMeasured);
-        Assert.Equal((64 * MiB, 128 * MiB, false), GrowthPolicy.Default.Weigh(0, TimeSpan.Zero) is var idle ? (idle.WatermarkBytes, idle.ChunkBytes, idle.IsMeasured) : default);
+        Assert.Equal((64 * MiB, 128 * MiB, false), GrowthPolicy.Default.Compute(0, TimeSpan.Zero) is var idle ? (idle.WatermarkBytes, idle.ChunkBytes, idle.IsMeasured) : default);
     }
 
     [Fact]
@@ -122,12 +122,12 @@ public class GrowthPolicyTests
             {
                 var (rate, latency, more, ovirt) = input;
                 var policy = ovirt ? Ovirt : GrowthPolicy.Default;
-                var weighed = policy.Weigh(rate, latency);
-                var idle = policy.Weigh(0, TimeSpan.Zero);
+                var weighed = policy.Compute(rate, latency);
+                var idle = policy.Compute(0, TimeSpan.Zero);
                 Assert.InRange(weighed.WatermarkBytes, idle.WatermarkBytes, policy.MaximumChunkBytes);
                 Assert.InRange(weighed.ChunkBytes, Math.Max(idle.ChunkBytes, weighed.WatermarkBytes), policy.MaximumChunkBytes);
                 Assert.Equal(0, weighed.ChunkBytes % policy.ExtentBytes);
-                foreach (var worse in new[] { policy.Weigh(rate + (more * MiB / 1000.0), latency), policy.Weigh(rate, latency + TimeSpan.FromMilliseconds(more)) })
+                foreach (var worse in new[] { policy.Compute(rate + (more * MiB / 1000.0), latency), policy.Compute(rate, latency + TimeSpan.FromMilliseconds(more)) })
                 {
                     Assert.True(worse.WatermarkBytes >= weighed.WatermarkBytes && worse.ChunkBytes >= weighed.ChunkBytes);
                 }

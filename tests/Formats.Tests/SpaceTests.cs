@@ -32,11 +32,11 @@ public sealed class SpaceTests
     [InlineData(0, 0, SpaceUse.Maintenance, 4)]    // the default margin
     [InlineData(0, 1, SpaceUse.Maintenance, 1)]    // a reserve replaces it
     [InlineData(0, 0, SpaceUse.Creation, 0)]
-    [InlineData(10, 0, SpaceUse.Person, 4)]
+    [InlineData(10, 0, SpaceUse.User, 4)]
     [InlineData(10, 0, SpaceUse.Guest, 0)]
     [InlineData(10, 2048, SpaceUse.Creation, 16)]  // the larger counts
     [InlineData(1, 0, SpaceUse.Creation, 1)]       // 102.4 MiB: a whole extent
-    [InlineData(1, 0, SpaceUse.Person, 0)]
+    [InlineData(1, 0, SpaceUse.User, 0)]
     [InlineData(0, 1 << 30, SpaceUse.Creation, 80)] // never more than the pool
     public void The_reserve_is_whole_extents_and_each_leaves_its_share(int percent, long mib, SpaceUse use, long extents) =>
         Assert.Equal(extents * Extent, PoolSpace.Floor(use, 10 * GiB, SpaceTags.Default with { ReservePercent = percent, ReserveMib = mib }, Extent));
@@ -51,7 +51,7 @@ public sealed class SpaceTests
             input =>
             {
                 var (size, rules) = (input.extents * Extent, SpaceTags.Default with { ReservePercent = input.percent, ReserveMib = input.mib });
-                var floors = new[] { SpaceUse.Guest, SpaceUse.Person, SpaceUse.Creation }.Select(use => PoolSpace.Floor(use, size, rules, Extent)).ToList();
+                var floors = new[] { SpaceUse.Guest, SpaceUse.User, SpaceUse.Creation }.Select(use => PoolSpace.Floor(use, size, rules, Extent)).ToList();
                 Assert.Equal(0, floors[0]);
                 Assert.True(floors[0] <= floors[1] && floors[1] <= floors[2] && floors[2] <= size);
                 Assert.All(floors, floor => Assert.Equal(0, floor % Extent));

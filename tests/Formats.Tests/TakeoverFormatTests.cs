@@ -11,7 +11,7 @@ public sealed class TakeoverFormatTests
     [Fact]
     public void The_term_sector_has_its_fields_where_they_are_documented()
     {
-        var (record, sector) = (new TermRecord(Pool, 7, IsOpen: true, PatienceSeconds: 6, RaisedUntil: 0x0102), new byte[512]);
+        var (record, sector) = (new TermRecord(Pool, 7, IsOpen: true, TimeoutSeconds: 6, RaisedUntil: 0x0102), new byte[512]);
         record.Format(sector);
         Assert.Equal("SPMTERM\n"u8.ToArray(), sector[..8]);
         Assert.Equal("0700000000000000" + "0201000000000000" + $"{Pool:N}" + "0106", Convert.ToHexStringLower(sector, 16, 34));

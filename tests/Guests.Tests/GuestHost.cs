@@ -78,7 +78,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     /// <summary>Runs a request in the node's process. It fails like a lost connection if the node is down or dies.</summary>
     public Task<T> CallAsync<T>(Func<NodeService, Task<T>> request)
     {
-        var silence = new Refusal(RefusalCode.Unavailable, $"no answer from {Address}.") { Silence = "connection lost" };
+        var silence = new Refusal(RefusalCode.Unavailable, $"no answer from {Address}.") { TransportError = "connection lost" };
         if (running is not var (_, service))
         {
             return Task.FromException<T>(silence);
@@ -150,7 +150,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var guests = new GuestService(
             _ => Qemu!, path => active.FindBySocket(path) is { ReadOnly: false } found ? new VolumeKey(domain.Uuid, found.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, active), GrowthPolicy.Default, clock, new MonitorInstruments(meter),
-            log) { Roll = new WatchedGuestsFile(directory, machine) };
+            log) { Store = new WatchedGuestsFile(directory, machine) };
         var exporter = new VolumeExporter(
             domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
             new ExportMetrics(meter), log);

@@ -21,9 +21,9 @@ public class HostTableTests
         var timing = new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero);
         var table = new HostTable(geometry, LeaseName.Of("LS"), 1, timing, (_, _) => TimeSpan.Zero);
         Assert.Equal(0, table.HighestUsed);
-        table.Look(area, At(100), At(100));
+        table.Update(area, At(100), At(100));
         Assert.Equal(HostState.Unknown, table.Find(2)!.Value.State);
-        table.Look(area, At(120), At(120));
+        table.Update(area, At(120), At(120));
         Assert.Equal(HostState.Dead, table.Find(2)!.Value.State);
         Assert.Equal(At(100), table.Find(2)!.Value.Since);
         Assert.Equal([2], table.Snapshot().Select(host => host.Id));
@@ -31,14 +31,14 @@ public class HostTableTests
         // Nobody has parsed the sectors of the others one by one; each is found all the same when it changes, and goes when it is clean again.
         var clean = area.AsSpan((int)geometry.HostIdOffset(900), 512).ToArray();
         area[geometry.HostIdOffset(900) + 60] ^= 1;
-        table.Look(area, At(140), At(140));
+        table.Update(area, At(140), At(140));
         Assert.Equal([2, 900], table.Snapshot().Select(host => host.Id));
         Assert.Equal(HostState.Unreadable, table.Find(900)!.Value.State);
         Assert.Equal(900, table.HighestUsed);
         clean.CopyTo(area, geometry.HostIdOffset(900));
-        table.Look(area.AsSpan(0, 128 << 10), At(160), At(160));
+        table.Update(area.AsSpan(0, 128 << 10), At(160), At(160));
         Assert.Equal(900, table.HighestUsed);
-        table.Look(area, At(180), At(180));
+        table.Update(area, At(180), At(180));
         Assert.Equal(2, table.HighestUsed);
         Assert.Equal(HostState.Free, table.Find(900)!.Value.State);
     }

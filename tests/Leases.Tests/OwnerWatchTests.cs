@@ -81,7 +81,7 @@ public class OwnerWatchTests
     [Fact]
     public void What_the_host_table_saw_counts_and_another_life_in_it_does_not()
     {
-        var sighting = new HostSighting(Owner, RecordError.None, At(80), At(110), At(90), At(80));
+        var sighting = new HostObservation(Owner, RecordError.None, At(80), At(110), At(90), At(80));
         Assert.True(new OwnerWatch(1, 4, Timing, (_, _) => TimeSpan.Zero, sighting).IsGone(Owner, At(101.5), At(101.5)));
         var formerLife = sighting with { Record = Owner with { OwnerGeneration = 3 } };
         Assert.False(new OwnerWatch(1, 4, Timing, (_, _) => TimeSpan.Zero, formerLife).IsGone(Owner, At(101.5), At(101.5)));

@@ -49,6 +49,6 @@ public sealed class RestartTests
         pool.Area, LeaseGeometry.For(512, Pool.MiB), "LS", 1, "machine-1", new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(watchdog)),
         pool.Clock, new Pool.First(), (_, _) => null)
     {
-        IsFormerLife = _ => isSameBoot,
+        IsOwnGeneration = _ => isSameBoot,
     };
 }

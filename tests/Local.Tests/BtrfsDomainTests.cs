@@ -58,7 +58,7 @@ public class BtrfsDomainTests(BtrfsDisk disk)
         await using (var pool = await disk.OwnAsync(path))
         {
             await pool.CreateAsync("a");
-            await pool.Pool.AskAsync(new VolumeChange.Share { Volume = "a" });
+            await pool.Pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "a" });
         }
         File.WriteAllText(path + "/mine", "x");
         Assert.Contains("Add --yes", (await Assert.ThrowsAsync<Refusal>(() => BtrfsDomain.RemoveAsync(path, yes: false, CancellationToken.None))).Message);

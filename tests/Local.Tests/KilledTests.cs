@@ -64,7 +64,7 @@ public partial class KilledTests(BtrfsDisk disk)
         await pool.Store.RegisterAsync(new VolumeNotes(Guid.Parse("22222222-2222-4222-8222-222222222222"), VolumeContent.Disk, 0) { Alias = "deb", IsTemplate = true, From = new($"file://{image}", "raw") });
         await pool.CreateAsync("db");
         await pool.CreateAsync("golden", 8 << 20);
-        await pool.Pool.AskAsync(new VolumeChange.Share { Volume = "golden" });
+        await pool.Pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "golden" });
         await pool.CreateAsync("kiosk", parent: "golden");
         await pool.Pool.AskAsync(new VolumeChange.Set(Resets: true) { Volume = "kiosk" });
         return path;

@@ -83,7 +83,7 @@ public class TemplateTests(BtrfsDisk disk)
         }
         Assert.True(refused >= 7, $"{refused} requests were tried");
         Assert.Equal(TemplateRule.Reason, (await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AttachAsync("deb", readOnly: true))).Reason);
-        Assert.Equal("new", (await pool.Pool.AskAsync(new VolumeChange.Describe("new") { Volume = "deb" })).Alias);
+        Assert.Equal("new", (await pool.Pool.AskAsync(new VolumeChange.Rename("new") { Volume = "deb" })).Alias);
         await pool.CreateAsync("vm", parent: "new");
         await pool.Pool.AskAsync(new ForgetTemplateRequest("new"));
         Assert.Equal(["vm"], (await pool.Pool.AskAsync(new ListVolumesRequest())).Select(volume => volume.Alias));
@@ -94,7 +94,7 @@ public class TemplateTests(BtrfsDisk disk)
     {
         await using var pool = await disk.OwnAsync();
         var volume = await pool.CreateAsync("golden");
-        Assert.Equal("template", (await pool.Pool.AskAsync(new VolumeChange.Share { Volume = "golden" })).Role);
+        Assert.Equal("template", (await pool.Pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "golden" })).Role);
         Assert.False(Directory.Exists($"{pool.Path}/vol/{volume.Volume}"));
         await pool.CreateAsync("vm", parent: "golden");
         await pool.DisposeAsync();

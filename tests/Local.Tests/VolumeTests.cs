@@ -68,7 +68,7 @@ public class VolumeTests(BtrfsDisk disk)
 
         Assert.Equal(100L << 20, (await pool.Pool.AskAsync(new VolumeChange.Resize(100 << 20) { Volume = "first" })).VirtualSizeBytes);
         Assert.Equal(100L << 20, new FileInfo(pool.PathOf(first)).Length);
-        Assert.Equal("Grüße 1", (await pool.Pool.AskAsync(new VolumeChange.Describe("Grüße 1") { Volume = "first" })).Alias);
+        Assert.Equal("Grüße 1", (await pool.Pool.AskAsync(new VolumeChange.Rename("Grüße 1") { Volume = "first" })).Alias);
         await pool.Pool.AskAsync(new DeleteVolumeRequest(first.Volume));
         Assert.Equal('q', Read(pool.PathOf(snapshot), 5000));
         Assert.Equal(["later"], (await pool.Pool.AskAsync(new ListVolumesRequest())).Select(volume => volume.Alias));
@@ -145,7 +145,7 @@ public class VolumeTests(BtrfsDisk disk)
         var (file, back) = (disk.Outside($"{Guid.NewGuid():n}.qcow2"), disk.Outside($"{Guid.NewGuid():n}.vmdk"));
         Tool.Run("qemu-img", "create", "-q", "-f", "qcow2", file, "100M");
         Tool.Run("qemu-io", "-c", "write -P 9 30M 3M", file);
-        using (var source = await ImageSource.OpenStillAsync(file, DiskFormat.Qcow2, ImageFile.Open(file)))
+        using (var source = await ImageSource.OpenLockedAsync(file, DiskFormat.Qcow2, ImageFile.Open(file)))
         {
             await pool.Pool.ImportVolumeAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "in"), source, new Progress<double>(), CancellationToken.None);
         }

@@ -70,7 +70,7 @@ public sealed partial class ProcessRunnerTests
     {
         using var parent = new ProcessRunner.Parent("test");
         Task<Process>? starting = null;
-        var caller = new Thread(() => starting = parent.StartAsync(["--", "cat"], "nothing happens", "/", talks: true));
+        var caller = new Thread(() => starting = parent.StartAsync(["--", "cat"], "nothing happens", "/", keepInputOpen: true));
         caller.Start();
         caller.Join();
         using var process = await starting!;

@@ -17,13 +17,13 @@ static class DomainTransfer
         IStoragePool source, NodeClient target, ArrivalRequest request, IProgress<double> progress, CancellationToken stop,
         bool isPrivate = true)
     {
-        var (name, token) = isPrivate ? await AllowAsync(source) : ("", null);
+        var (name, token) = isPrivate ? await GrantAsync(source) : ("", null);
         var isOver = true;
         try
         {
             return await target.AskAsync(request with { Token = token }, progress, stop);
         }
-        catch (Exception unknown) when (unknown is not (Refusal { Silence: null } or OperationCanceledException))
+        catch (Exception unknown) when (unknown is not (Refusal { TransportError: null } or OperationCanceledException))
         {
             // The transfer may still be running, and needs the token.
             isOver = false;
@@ -33,12 +33,12 @@ static class DomainTransfer
         {
             if (token is not null && isOver)
             {
-                await ForbidAsync(source, name);
+                await RevokeAsync(source, name);
             }
         }
     }
 
-    static async Task ForbidAsync(IStoragePool source, string name)
+    static async Task RevokeAsync(IStoragePool source, string name)
     {
         try
         {
@@ -52,7 +52,7 @@ static class DomainTransfer
 
     /// <summary>Grants the destination pool access to the source's volumes, for long enough to move the largest disk.</summary>
     /// <returns>No token if the source runs a release without tokens.</returns>
-    static async Task<(string Name, string? Token)> AllowAsync(IStoragePool source)
+    static async Task<(string Name, string? Token)> GrantAsync(IStoragePool source)
     {
         var (name, secret) = ($"move-{Guid.NewGuid():N}"[..13], AccessToken.NewSecret());
         try
@@ -61,7 +61,7 @@ static class DomainTransfer
                 new AddGrantRequest(name, Mover, AccessToken.HashOf(secret), DateTimeOffset.UtcNow + PoolRoutes.LongestMove));
             return (name, grant.Pin is { } pin ? new AccessToken(pin, grant.Number, secret).Reveal() : null);
         }
-        catch (Refusal old) when (old.IsUnknownThere)
+        catch (Refusal old) when (old.IsUnknownRoute)
         {
             return (name, null);
         }

@@ -130,7 +130,7 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
         var text = $"waiting up to {left.TotalSeconds:0} s for a failover, then retrying: {refusal.Message}";
         if (progress is IWaitProgress bar)
         {
-            bar.Waits(text);
+            bar.ReportWait(text);
         }
         else
         {

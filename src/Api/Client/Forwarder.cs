@@ -12,12 +12,12 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     const int MostHosts = 10;
 
     /// <summary>Limits the wait for a host's key to 2 s, because an earlier release never publishes one.</summary>
-    const int MostLooks = 5;
+    const int MaxKeyLookups = 5;
 
     /// <summary>How long requests skip the wait for a host that was found to have no key.</summary>
-    static readonly TimeSpan KeylessLasts = TimeSpan.FromMinutes(1);
+    static readonly TimeSpan KeylessCacheTime = TimeSpan.FromMinutes(1);
 
-    static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
+    static readonly TimeSpan LookupDelay = TimeSpan.FromMilliseconds(200);
 
     readonly ConcurrentDictionary<string, long> keyless = [];
 
@@ -28,27 +28,27 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     /// Root can follow a redirect to a node on the same machine. An anonymous caller is never forwarded, because the other host would treat
     /// it as authenticated.
     /// </remarks>
-    public bool Takes(string url, Caller caller, bool followsRedirects = true)
+    public bool ShouldForward(string url, Caller caller, bool followsRedirects = true)
     {
         bool CanConnectDirectly() => followsRedirects && !caller.HasToken && caller.Role >= Role.Admin && NodeAddress.IsForOwnHostOnly(url);
-        return !caller.IsAnybody && Uri.TryCreate(url, UriKind.Absolute, out var there) && !CanConnectDirectly()
+        return !caller.IsAnonymous && Uri.TryCreate(url, UriKind.Absolute, out var there) && !CanConnectDirectly()
             && members.SpeaksTls(there.IdnHost, there.Port);
     }
 
-    public async Task LookForAsync(string url, Caller caller)
+    public async Task WaitForKeyAsync(string url, Caller caller)
     {
-        if (caller.IsAnybody || NodeAddress.IsForOwnHostOnly(url) || !Uri.TryCreate(url, UriKind.Absolute, out var there))
+        if (caller.IsAnonymous || NodeAddress.IsForOwnHostOnly(url) || !Uri.TryCreate(url, UriKind.Absolute, out var there))
         {
             return;
         }
-        if (keyless.TryGetValue(url, out var since) && Environment.TickCount64 - since < KeylessLasts.TotalMilliseconds)
+        if (keyless.TryGetValue(url, out var since) && Environment.TickCount64 - since < KeylessCacheTime.TotalMilliseconds)
         {
             return;
         }
-        for (var look = 0; look < MostLooks && !members.SpeaksTls(there.IdnHost, there.Port); look++)
+        for (var attempt = 0; attempt < MaxKeyLookups && !members.SpeaksTls(there.IdnHost, there.Port); attempt++)
         {
-            await Task.Delay(look * LookPause);
-            await members.LookForAsync(there.IdnHost, there.Port);
+            await Task.Delay(attempt * LookupDelay);
+            await members.DiscoverAsync(there.IdnHost, there.Port);
         }
         if (!members.SpeaksTls(there.IdnHost, there.Port))
         {

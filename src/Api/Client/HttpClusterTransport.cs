@@ -14,20 +14,20 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
     public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) =>
         At(url).AskAsync(request).WaitAsync(stop);
 
-    public Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice) => At(url).TellAsync(notice);
+    public Task<HandOverNoticeReply> NotifyAsync(string url, HandOverNotice notice) => At(url).NotifyAsync(notice);
 
     public Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request) => At(url).HandOverAsync(request);
 
-    public async Task<bool?> TellAsync(string url, EventNotice notice)
+    public async Task<bool?> NotifyAsync(string url, EventNotice notice)
     {
         try
         {
-            return (await At(url, isRequest: false).TellAsync(notice)).Taken;
+            return (await At(url, isRequest: false).NotifyAsync(notice)).Taken;
         }
         catch (Refusal refusal)
         {
             // An error response means that no event was accepted: that node is not the SPM, or is an earlier release without an event log.
-            return refusal is { NeverSent: false, Silence: not null } ? null : false;
+            return refusal is { NeverSent: false, TransportError: not null } ? null : false;
         }
     }
 

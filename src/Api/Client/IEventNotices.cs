@@ -5,5 +5,5 @@ interface IEventNotices
 {
     /// <param name="url">The SPM's address, from its host record.</param>
     /// <returns>False if no event was accepted, so they may be resent. Null if the outcome is unknown, so they must not be.</returns>
-    Task<bool?> TellAsync(string url, EventNotice notice);
+    Task<bool?> NotifyAsync(string url, EventNotice notice);
 }

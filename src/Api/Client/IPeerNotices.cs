@@ -4,7 +4,7 @@ namespace OvirtSpm.Api.Client;
 interface IPeerNotices
 {
     /// <exception cref="Refusal">The peer did not respond, or its response was invalid.</exception>
-    Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice);
+    Task<HandOverNoticeReply> NotifyAsync(string url, HandOverNotice notice);
 
     /// <summary>Requests a handover from the SPM.</summary>
     /// <exception cref="Refusal">The SPM rejected the request or did not respond.</exception>

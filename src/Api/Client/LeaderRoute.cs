@@ -18,5 +18,5 @@ abstract record LeaderRoute
 
     /// <param name="Why">A human-readable reason why there is no SPM.</param>
     /// <param name="Soon">The lease is passing from one host to the next.</param>
-    public sealed record Nobody(string Why, bool Soon = false) : LeaderRoute;
+    public sealed record None(string Why, bool Soon = false) : LeaderRoute;
 }

@@ -22,20 +22,20 @@ static class MemberConnection
         ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen, asked.InitialRequestMessage.RequestUri, asked.DnsEndPoint, stop),
     };
 
-    static bool IsMeant(IMembers members, DnsEndPoint host, X509Certificate2? shown)
+    static bool IsExpectedHost(IMembers members, DnsEndPoint host, X509Certificate2? certificate)
     {
-        var isMeant = shown is not null && members.IsAt(host.Host, host.Port, shown);
-        if (!isMeant)
+        var isExpected = certificate is not null && members.IsAt(host.Host, host.Port, certificate);
+        if (!isExpected)
         {
             members.Refuse($"{NodeAddress.Bracketed(host.Host)}:{host.Port}", answers: true);
         }
-        return isMeant;
+        return isExpected;
     }
 
     static async ValueTask<Stream> ConnectAsync(IMembers members, bool isOpen, Uri? request, DnsEndPoint host, CancellationToken stop)
     {
         var mayBePlain = isOpen || request?.Scheme == Uri.UriSchemeHttps;
-        await members.LookForAsync(host.Host, host.Port);
+        await members.DiscoverAsync(host.Host, host.Port);
         var isTls = members.SpeaksTls(host.Host, host.Port);
         if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
         {
@@ -55,7 +55,7 @@ static class MemberConnection
                     TargetHost = DomainPath.ServerNameFor(request, TlsListener.ServerName),
                     ClientCertificateContext = SslStreamCertificateContext.Create(members.Certificate, null, offline: true),
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-                    RemoteCertificateValidationCallback = (_, shown, _, _) => IsMeant(members, host, shown as X509Certificate2),
+                    RemoteCertificateValidationCallback = (_, certificate, _, _) => IsExpectedHost(members, host, certificate as X509Certificate2),
                 },
                 stop);
             return tls;

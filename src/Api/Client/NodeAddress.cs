@@ -9,7 +9,7 @@ namespace OvirtSpm.Api.Client;
 sealed class NodeAddress(string url, IPEndPoint listening)
 {
     /// <summary>The default port of a node's API.</summary>
-    public const int UsualPort = 7400;
+    public const int DefaultPort = 7400;
 
     public string Url => url;
 
@@ -19,12 +19,12 @@ sealed class NodeAddress(string url, IPEndPoint listening)
     /// <remarks>If the port or address differs, or the node listens on loopback, a proxy terminates TLS and the address is kept.</remarks>
     public static NodeAddress Of(string? advertised, IPEndPoint listening) => new(
         advertised is null ? $"http://{listening}"
-        : Uri.TryCreate(advertised, UriKind.Absolute, out var told) && told.Scheme == Uri.UriSchemeHttps && told.Port == listening.Port && !IPAddress.IsLoopback(listening.Address) && LeadsTo(told.DnsSafeHost, listening.Address)
-            ? new UriBuilder(told) { Scheme = Uri.UriSchemeHttp }.Uri.GetLeftPart(UriPartial.Authority) : advertised,
+        : Uri.TryCreate(advertised, UriKind.Absolute, out var uri) && uri.Scheme == Uri.UriSchemeHttps && uri.Port == listening.Port && !IPAddress.IsLoopback(listening.Address) && LeadsTo(uri.DnsSafeHost, listening.Address)
+            ? new UriBuilder(uri) { Scheme = Uri.UriSchemeHttp }.Uri.GetLeftPart(UriPartial.Authority) : advertised,
         listening);
 
     /// <summary>True for an address that other machines cannot use: loopback, wildcard or IPv6 link-local.</summary>
-    public static bool IsForOwnHostOnly(string url) => AddressOf(url) is { } address && (IsOfEveryHost(address) || address.IsIPv6LinkLocal);
+    public static bool IsForOwnHostOnly(string url) => AddressOf(url) is { } address && (IsLoopbackOrAny(address) || address.IsIPv6LinkLocal);
 
     /// <summary>Encloses an IPv6 address in brackets, for use in a URL.</summary>
     public static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;
@@ -32,19 +32,19 @@ sealed class NodeAddress(string url, IPEndPoint listening)
     /// <summary>True if another node's advertised address, used on this host, leads to this node.</summary>
     public bool IsAnsweredHere(string other)
     {
-        if (!Uri.TryCreate(other, UriKind.Absolute, out var told))
+        if (!Uri.TryCreate(other, UriKind.Absolute, out var uri))
         {
             return false;
         }
-        if (Uri.TryCreate(url, UriKind.Absolute, out var own) && own.Authority == told.Authority)
+        if (Uri.TryCreate(url, UriKind.Absolute, out var own) && own.Authority == uri.Authority)
         {
             return true;
         }
-        return told.Port == listening.Port && AddressOf(other) is { } address && address.AddressFamily == listening.AddressFamily
+        return uri.Port == listening.Port && AddressOf(other) is { } address && address.AddressFamily == listening.AddressFamily
             && (address.Equals(listening.Address) || MatchesByWildcard(address));
 
         bool MatchesByWildcard(IPAddress target) =>
-            IsOfEveryHost(target) && (IsAny(target) || IsAny(listening.Address)) && IsOfEveryHost(listening.Address);
+            IsLoopbackOrAny(target) && (IsAny(target) || IsAny(listening.Address)) && IsLoopbackOrAny(listening.Address);
     }
 
     /// <summary>The startup message for an address that other hosts may be unable to reach; null if there is no problem.</summary>
@@ -58,7 +58,7 @@ sealed class NodeAddress(string url, IPEndPoint listening)
     /// <summary>Explains how to fix an advertised address that other hosts cannot use.</summary>
     /// <param name="node">How the message refers to the node: "this node", "the SPM's node".</param>
     public static string Advice(string node, string url) => IsForOwnHostOnly(url)
-        ? $"Start {node} with --listen ADDRESS:{(Uri.TryCreate(url, UriKind.Absolute, out var told) ? told.Port : 7400)}, "
+        ? $"Start {node} with --listen ADDRESS:{(Uri.TryCreate(url, UriKind.Absolute, out var uri) ? uri.Port : 7400)}, "
             + "where ADDRESS is reachable from the other hosts."
         : $"Correct --listen or --advertise of {node}.";
 
@@ -79,18 +79,18 @@ sealed class NodeAddress(string url, IPEndPoint listening)
         }
     }
 
-    static bool IsOfEveryHost(IPAddress address) => IPAddress.IsLoopback(address) || IsAny(address);
+    static bool IsLoopbackOrAny(IPAddress address) => IPAddress.IsLoopback(address) || IsAny(address);
 
     static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     /// <returns>Null for an invalid URL, or a name that needs a DNS lookup.</returns>
     static IPAddress? AddressOf(string url)
     {
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var told))
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri))
         {
             return null;
         }
-        var host = told.DnsSafeHost;
+        var host = uri.DnsSafeHost;
         return IPAddress.TryParse(host, out var address) ? address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address
             : host == "localhost" || host.EndsWith(".localhost", StringComparison.Ordinal) ? IPAddress.Loopback
             : null;

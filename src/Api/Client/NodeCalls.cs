@@ -18,12 +18,12 @@ sealed class NodeCalls : IDisposable
     readonly HttpClient http;
     readonly ResiliencePipeline retry;
     readonly SpmSilence? known;
-    readonly bool isStrange;
+    readonly bool isForeign;
 
     /// <param name="known">If the node is contacted as the SPM: what another node reports about it, for error messages.</param>
-    public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isStrange = false)
+    public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isForeign = false)
     {
-        (this.known, this.isStrange) = (known, isStrange);
+        (this.known, this.isForeign) = (known, isForeign);
         Node = node;
         var isLocal = node.Scheme == LocalSocket.Scheme;
         // Bypass any proxy in the environment: guests wait for these replies, and a proxy may not reach the hosts' network.
@@ -49,7 +49,7 @@ sealed class NodeCalls : IDisposable
     }
 
     /// <summary>Directs all further requests through this node to another host of the pool.</summary>
-    public void Mean(string host) => http.DefaultRequestHeaders.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
+    public void TargetHost(string host) => http.DefaultRequestHeaders.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
 
     /// <summary>The node's address, as the caller gave it.</summary>
     public Uri Node { get; }
@@ -119,7 +119,7 @@ sealed class NodeCalls : IDisposable
             }
             var asked = response.RequestMessage?.RequestUri ?? next ?? http.BaseAddress!;
             response.Dispose();
-            if (isStrange)
+            if (isForeign)
             {
                 throw Refusal.Unavailable($"{Node} is no longer the SPM of its pool. Try again in a few seconds.")
                     .Because(FailoverReasons.SpmLost);
@@ -160,7 +160,7 @@ sealed class NodeCalls : IDisposable
 
     Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message)
     {
-        Silence = why, NeverSent = neverSent, Reason = known is null ? null : FailoverReasons.SpmLost,
+        TransportError = why, NeverSent = neverSent, Reason = known is null ? null : FailoverReasons.SpmLost,
     };
 
     /// <summary>
@@ -181,7 +181,7 @@ sealed class NodeCalls : IDisposable
         }
         return new Refusal(RefusalCode.Unavailable, SpmSilence.Of(status, url).Describe(why))
         {
-            Silence = why, Reason = FailoverReasons.SpmLost,
+            TransportError = why, Reason = FailoverReasons.SpmLost,
         };
     }
 
@@ -203,6 +203,6 @@ sealed class NodeCalls : IDisposable
         return new Refusal(
             RefusalCode.Unavailable,
             $"{response.RequestMessage?.RequestUri} returned {(int)response.StatusCode} without an spm error message: "
-            + $"is that a node{(isUnknown ? ", and not older than this program" : "")}?") { IsUnknownThere = isUnknown };
+            + $"is that a node{(isUnknown ? ", and not older than this program" : "")}?") { IsUnknownRoute = isUnknown };
     }
 }

@@ -11,17 +11,17 @@ sealed class NodeClient : IPeerNode, IDisposable
 {
     readonly NodeCalls calls;
 
-    /// <param name="isStrange">
+    /// <param name="isForeign">
     /// The node belongs to another pool. Its redirects are not followed, because they could lead anywhere, including back to this host.
     /// </param>
     /// <param name="spm">If the node is contacted as the SPM: details for the error message in case it does not respond.</param>
-    public NodeClient(string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isStrange = false)
+    public NodeClient(string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isForeign = false)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https" or LocalSocket.Scheme))
         {
             throw Refusal.Invalid($"'{url}' is not the address of a node: http://HOST:PORT is expected.");
         }
-        calls = new NodeCalls(address, timeout ?? TimeSpan.FromMinutes(10), handler, spm, isStrange);
+        calls = new NodeCalls(address, timeout ?? TimeSpan.FromMinutes(10), handler, spm, isForeign);
     }
 
     /// <summary>Set for the commands of a user: see <see cref="FailoverWait"/>.</summary>
@@ -39,7 +39,7 @@ sealed class NodeClient : IPeerNode, IDisposable
     {
         if (host is not null)
         {
-            calls.Mean(host);
+            calls.TargetHost(host);
             var answering = await StatusAsync();
             if (answering.Name != host && $"{answering.HostId}" != host)
             {
@@ -242,12 +242,12 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<RekeyReply> RekeyAsync() => SendAsync<RekeyReply>(HttpMethod.Post, "v1/rekey");
 
-    public Task<HandOverNoticeReply> TellAsync(HandOverNotice notice) => SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
+    public Task<HandOverNoticeReply> NotifyAsync(HandOverNotice notice) => SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
 
     /// <summary>Not retried, because an event must not be logged twice.</summary>
-    public Task<EventNoticeReply> TellAsync(EventNotice notice) => SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
+    public Task<EventNoticeReply> NotifyAsync(EventNotice notice) => SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
 
-    public Task<HostWishesReply> WishAsync(string host, HostWishesRequest request) =>
+    public Task<HostWishesReply> SetPreferencesAsync(string host, HostWishesRequest request) =>
         SendAsync<HostWishesReply>(HttpMethod.Post, $"v1/hosts/{Uri.EscapeDataString(host)}/wishes", request);
 
     public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) =>

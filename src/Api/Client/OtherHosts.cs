@@ -6,16 +6,16 @@ namespace OvirtSpm.Api.Client;
 /// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
 sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisposable
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
-    readonly MemberClients clients = new(Patience, members, isOpen);
+    readonly MemberClients clients = new(QueryTimeout, members, isOpen);
 
-    public async Task<HostLook> AskAsync(string url)
+    public async Task<HostReport> AskAsync(string url)
     {
         var client = clients.At(url);
         var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
         await Task.WhenAll(status, guests);
-        return new HostLook(await status, await guests, (await status).Role == HostLook.Leading ? await client.TasksAsync() : null);
+        return new HostReport(await status, await guests, (await status).Role == HostReport.Leading ? await client.TasksAsync() : null);
     }
 
     public ValueTask DisposeAsync() => clients.DisposeAsync();

@@ -7,7 +7,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>The longest wait for the remote SPM to close the download.</summary>
-    static readonly TimeSpan PartingLimit = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
     volatile bool isBroken;
 
@@ -19,7 +19,7 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     public static Task<RemoteDisk> OpenAsync(string url, string? token, string reference, string name, CancellationToken stop) => AskAsync(name, async () =>
     {
         NodeClient Connect(string address) => TokenClient.Of(
-            address, token ?? Environment.GetEnvironmentVariable("SPM_TOKEN"), AnswerLimit, spm: null, isStrange: true,
+            address, token ?? Environment.GetEnvironmentVariable("SPM_TOKEN"), AnswerLimit, spm: null, isForeign: true,
             token is null ? "SPM_TOKEN" : "the part before the '@'");
 
         var asked = Connect(url);
@@ -77,17 +77,17 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     /// <summary>Closes the download. Until then, the remote SPM keeps the volume unchanged.</summary>
     public async ValueTask DisposeAsync()
     {
-        await (isBroken ? EndAsync(spm, transfer.Transfer) : PartAsync(spm.FinishTransferAsync(transfer.Transfer)));
+        await (isBroken ? EndAsync(spm, transfer.Transfer) : AwaitCloseAsync(spm.FinishTransferAsync(transfer.Transfer)));
         await spm.DisposeAsync();
     }
 
-    static Task EndAsync(NodeClient spm, string transfer) => PartAsync(spm.EndTaskAsync(transfer));
+    static Task EndAsync(NodeClient spm, string transfer) => AwaitCloseAsync(spm.EndTaskAsync(transfer));
 
-    static async Task PartAsync(Task parting)
+    static async Task AwaitCloseAsync(Task closing)
     {
         try
         {
-            await parting.WaitAsync(PartingLimit);
+            await closing.WaitAsync(CloseTimeout);
         }
         catch (Exception silent) when (silent is Refusal or TimeoutException)
         {

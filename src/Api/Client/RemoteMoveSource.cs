@@ -14,9 +14,9 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     static readonly TimeSpan AnswerLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>The keepalive interval: a sixth of a departure's idle timeout.</summary>
-    static readonly TimeSpan KeepInterval = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(10);
 
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     readonly RequestIds ids;
     readonly TimeProvider clock;
@@ -36,7 +36,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     public static async Task<RemoteMoveSource> OpenAsync(string url, RequestIds ids, TimeProvider clock, Func<string, NodeClient>? connect = null, string? token = null)
     {
         var source = new RemoteMoveSource(url, ids, clock, connect ?? (address => TokenClient.Of(
-            address, token, AnswerLimit, spm: null, isStrange: true, "the value given as the other pool's token")));
+            address, token, AnswerLimit, spm: null, isForeign: true, "the value given as the other pool's token")));
         try
         {
             var status = await source.At(url).StatusAsync();
@@ -99,7 +99,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
                     $"the SPM of the source domain, '{(await spm.StatusAsync()).Name}', runs an earlier release. Upgrade it.");
             }
             using var ended = new CancellationTokenSource();
-            var keeping = KeepAsync(spm, id, ended.Token);
+            var keeping = KeepAliveAsync(spm, id, ended.Token);
             try
             {
                 await copy(new Leaving(spm, id, reply.ExtentBytes, DepartingChain.Read(reply))
@@ -152,13 +152,13 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     /// <summary>R24: whether the removal was committed, by whichever SPM.</summary>
     async Task<bool> HasLeftAsync(string id)
     {
-        for (var since = clock.GetTimestamp(); clock.GetElapsedTime(since) < AnswerLimit; await Pause.ForAsync(LookInterval, clock, CancellationToken.None))
+        for (var since = clock.GetTimestamp(); clock.GetElapsedTime(since) < AnswerLimit; await Pause.ForAsync(PollInterval, clock, CancellationToken.None))
         {
             var running = false;
             try
             {
                 var spm = await LeaderAsync();
-                if (await spm.TaskAsync(id, LookInterval) is { HasEnded: true } ended)
+                if (await spm.TaskAsync(id, PollInterval) is { HasEnded: true } ended)
                 {
                     return ended.State == "done";
                 }
@@ -180,11 +180,11 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         return false;
     }
 
-    async Task KeepAsync(NodeClient spm, string id, CancellationToken ended)
+    async Task KeepAliveAsync(NodeClient spm, string id, CancellationToken ended)
     {
         while (true)
         {
-            await Pause.ForAsync(KeepInterval, clock, ended);
+            await Pause.ForAsync(KeepAliveInterval, clock, ended);
             if (ended.IsCancellationRequested)
             {
                 return;

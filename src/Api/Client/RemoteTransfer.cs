@@ -71,7 +71,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     {
         await using var spm = await LeaderAsync();
         var transfer = await spm.BeginDownloadAsync(reference, ids.Next(), since);
-        await InAsync(spm, transfer.Transfer, stop, async () =>
+        await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
         {
             await using (var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true))
             {
@@ -95,10 +95,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         await using var here = await LeaderAsync();
         await using var there = await target.LeaderAsync();
         var download = await here.BeginDownloadAsync(request.Source!, ids.Next());
-        return await InAsync(here, download.Transfer, stop, async () =>
+        return await CancelOnErrorAsync(here, download.Transfer, stop, async () =>
         {
             var upload = await there.BeginUploadAsync(new UploadRequest(download.SizeBytes, request with { Source = null }));
-            return await InAsync(there, upload.Transfer, stop, async () =>
+            return await CancelOnErrorAsync(there, upload.Transfer, stop, async () =>
             {
                 // R24: a repeated request finds its upload complete.
                 var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
@@ -119,7 +119,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     {
         await using var spm = await LeaderAsync();
         var transfer = await spm.BeginDownloadAsync(reference, ids.Next());
-        return await InAsync(spm, transfer.Transfer, stop, async () =>
+        return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
         {
             await using var file = new FileStream(path, FileMode.CreateNew);
             try
@@ -147,7 +147,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         {
             await using var spm = await LeaderAsync();
             var transfer = await spm.BeginUploadAsync(request with { Volume = request.Volume with { Request = id } });
-            return await InAsync(spm, transfer.Transfer, stop, async () =>
+            return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
             {
                 await using var sender = new UploadSender(spm, transfer.Transfer, request.SizeBytes, progress, stop);
                 // R24: a repeated request finds its upload complete.
@@ -191,7 +191,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     }
 
     /// <summary>Runs a transfer and cancels its task on any failure, so that the SPM does not keep waiting for this client.</summary>
-    static async Task<T> InAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
+    static async Task<T> CancelOnErrorAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
     {
         try
         {

@@ -5,7 +5,7 @@ namespace OvirtSpm.Api.Client;
 /// <summary>Polls a task on the SPM until it finishes, even across a failover.</summary>
 sealed class TaskWatch(NodeClient node, IProgress<double> progress, CancellationToken stop)
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(300);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
     /// How long to wait for an SPM. This only has to cover a failover, because the task's outcome can also be queried later.
@@ -39,7 +39,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
 
     async Task<TaskReply> FollowAsync(TaskReply task)
     {
-        var (cancelled, told, heard) = (false, false, Stopwatch.GetTimestamp());
+        var (cancelled, reported, lastReply) = (false, false, Stopwatch.GetTimestamp());
         while (!task.HasEnded)
         {
             progress.Report(task.Progress);
@@ -52,19 +52,19 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
                 }
                 else
                 {
-                    task = await node.TaskAsync(task.Task, LookInterval);
+                    task = await node.TaskAsync(task.Task, PollInterval);
                 }
-                (told, heard) = (false, Stopwatch.GetTimestamp());
+                (reported, lastReply) = (false, Stopwatch.GetTimestamp());
             }
-            catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && Stopwatch.GetElapsedTime(heard) < SilenceLimit)
+            catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
             {
                 // A new SPM is being elected, and will know the task's outcome.
-                if (!told)
+                if (!reported)
                 {
-                    told = true;
-                    (progress as IWaitProgress)?.Waits($"{gone.Message} Waiting for the SPM.");
+                    reported = true;
+                    (progress as IWaitProgress)?.ReportWait($"{gone.Message} Waiting for the SPM.");
                 }
-                await Task.Delay(LookInterval, CancellationToken.None);
+                await Task.Delay(PollInterval, CancellationToken.None);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {

@@ -5,12 +5,12 @@ static class TokenClient
 {
     /// <summary>Authenticates with <c>SPM_TOKEN</c>, which may contain one token for each of several pools.</summary>
     public static NodeClient OfUser(string url, TimeSpan? timeout = null, SpmSilence? spm = null) =>
-        Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isStrange: false, "SPM_TOKEN");
+        Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isForeign: false, "SPM_TOKEN");
 
-    /// <param name="isStrange">As in <see cref="NodeClient"/>.</param>
+    /// <param name="isForeign">As in <see cref="NodeClient"/>.</param>
     /// <param name="source">The origin of the token, for error messages.</param>
     /// <exception cref="Refusal">A token is malformed.</exception>
-    public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isStrange, string source)
+    public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isForeign, string source)
     {
         var tokens = (given ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Select(text => AccessToken.Parse(text) ?? throw Refusal.Invalid(
             text.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal)
@@ -18,17 +18,17 @@ static class TokenClient
                 : $"{source} is not a token: {AccessToken.Kind}.… is expected, as printed by 'spm access add'.")).ToList();
         if (tokens.Count == 0 || !Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme == LocalSocket.Scheme)
         {
-            return new NodeClient(url, timeout, spm: spm, isStrange: isStrange) { WaitsForFailover = !isStrange };
+            return new NodeClient(url, timeout, spm: spm, isForeign: isForeign) { WaitsForFailover = !isForeign };
         }
         // Addresses are usually written with http://, and the same port serves HTTPS. No node listens on port 80, so use the default API
         // port.
-        var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.UsualPort : address.Port;
+        var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.DefaultPort : address.Port;
         var there = new UriBuilder(address) { Scheme = Uri.UriSchemeHttps, Port = port };
         var connection = new TokenConnection(tokens, NodeAddress.IsForOwnHostOnly(url))
         {
             // The token for a move is the source domain's own, which only its node knows.
-            ServerName = DomainPath.ServerNameFor(isStrange ? address : null, TlsListener.PoolName),
+            ServerName = DomainPath.ServerNameFor(isForeign ? address : null, TlsListener.PoolName),
         };
-        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isStrange) { WaitsForFailover = !isStrange };
+        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isForeign) { WaitsForFailover = !isForeign };
     }
 }

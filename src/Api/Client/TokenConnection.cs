@@ -37,7 +37,7 @@ sealed class TokenConnection : DelegatingHandler
         {
             ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(2),
             ConnectCallback = (asked, stop) => NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
-            SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, shown, _, _) => shown is X509Certificate2 key && MayTalk(key) },
+            SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is X509Certificate2 key && AcceptCertificate(key) },
         };
     }
 
@@ -50,7 +50,7 @@ sealed class TokenConnection : DelegatingHandler
             await one.WaitAsync(cancellationToken);
             try
             {
-                mine = isKnown ? mine : await IntroduceAsync(new Uri(request.RequestUri!, AuthorityPath), cancellationToken);
+                mine = isKnown ? mine : await VerifyPoolAsync(new Uri(request.RequestUri!, AuthorityPath), cancellationToken);
                 isKnown = true;
             }
             finally
@@ -64,7 +64,7 @@ sealed class TokenConnection : DelegatingHandler
     }
 
     /// <returns>The pool's token; null if there is none and the node is on this machine.</returns>
-    async Task<AccessToken?> IntroduceAsync(Uri address, CancellationToken stop)
+    async Task<AccessToken?> VerifyPoolAsync(Uri address, CancellationToken stop)
     {
         var node = address.GetLeftPart(UriPartial.Authority);
         // HttpClient also uses the Host header as the TLS server name.
@@ -92,7 +92,7 @@ sealed class TokenConnection : DelegatingHandler
     {
         try
         {
-            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } told ? X509Certificate2.CreateFromPem(told.Certificate) : null;
+            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } reply ? X509Certificate2.CreateFromPem(reply.Certificate) : null;
         }
         catch (Exception other) when (other is JsonException or CryptographicException)
         {
@@ -100,17 +100,17 @@ sealed class TokenConnection : DelegatingHandler
         }
     }
 
-    bool MayTalk(X509Certificate2 shown)
+    bool AcceptCertificate(X509Certificate2 certificate)
     {
         if (authority is not null)
         {
-            return IsSigned(shown);
+            return IsSigned(certificate);
         }
-        unproven.Add(X509CertificateLoader.LoadCertificate(shown.RawData));
+        unproven.Add(X509CertificateLoader.LoadCertificate(certificate.RawData));
         return true;
     }
 
-    bool IsSigned(X509Certificate2 shown)
+    bool IsSigned(X509Certificate2 certificate)
     {
         using var chain = new X509Chain();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -118,7 +118,7 @@ sealed class TokenConnection : DelegatingHandler
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        return chain.Build(shown);
+        return chain.Build(certificate);
     }
 
     protected override void Dispose(bool disposing)

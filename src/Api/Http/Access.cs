@@ -21,7 +21,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     {
         if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
         {
-            connection.Features.Set(new Asking(socket, callers));
+            connection.Features.Set(new Peer(socket, callers));
         }
         return next(connection);
     };
@@ -33,7 +33,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     {
         if (connection.Features.Get<IConnectionSocketFeature>() is { Socket: var socket })
         {
-            connection.Features.Set(new Gateway(new Asking(socket, callers)));
+            connection.Features.Set(new Gateway(new Peer(socket, callers)));
         }
         return next(connection);
     };
@@ -47,12 +47,12 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         return route.Metadata.GetMetadata<RequiredRole>()?.Least switch
         {
             Role.None => next(context),
-            { } least when context.Connection.ClientCertificate is not null => AskMemberAsync(least, context, next),
-            { } least when auth is not null && TokenOf(context.Request) is { } shown => AskTokenAsync(shown, least, context, next),
-            { } least when context.Features.Get<Gateway>() is { } gateway => AskGatewayAsync(gateway, least, context, next),
+            { } least when context.Connection.ClientCertificate is not null => CheckMemberAsync(least, context, next),
+            { } least when auth is not null && TokenOf(context.Request) is { } bearer => CheckTokenAsync(bearer, least, context, next),
+            { } least when context.Features.Get<Gateway>() is { } gateway => CheckGatewayAsync(gateway, least, context, next),
             // Metrics are scraped every few seconds and are open to all local users, so skip the user lookup.
-            Role.Metrics when context.Features.Get<Asking>() is { IsElsewhere: false } => next(context),
-            { } least when context.Features.Get<Asking>() is { } asking => asking.Known is { } known && known.Role >= least ? next(context) : AskAsync(asking, least, context, next),
+            Role.Metrics when context.Features.Get<Peer>() is { IsElsewhere: false } => next(context),
+            { } least when context.Features.Get<Peer>() is { } peer => peer.Known is { } known && known.Role >= least ? next(context) : CheckPeerAsync(peer, least, context, next),
             _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
         };
     }
@@ -65,12 +65,12 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     public static bool IsFromGateway(HttpContext context) => context.Features.Get<Gateway>() is not null;
 
     /// <returns>The caller of an admitted request; null if the route did not need to identify it.</returns>
-    public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Asking>()?.Known;
+    public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Peer>()?.Known;
 
     /// <summary>
     /// Checks the host's key on every request, so that a host that was declared dead cannot keep using an open connection.
     /// </summary>
-    async Task AskMemberAsync(Role least, HttpContext context, RequestDelegate next)
+    async Task CheckMemberAsync(Role least, HttpContext context, RequestDelegate next)
     {
         if (members is null || await members.FindAsync(context.Connection.ClientCertificate!) is not { } host)
         {
@@ -81,18 +81,18 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         var named = context.Request.Headers[CallerHeader];
         var caller = named.Count == 0 ? new Caller(Role.Member, $"host id {host}")
             // A role that this release does not know grants no access.
-            : Caller.Of(named.ToString()) is { } person ? person with { Who = $"{person.Who}, through host id {host}" }
+            : Caller.Of(named.ToString()) is { } user ? user with { Who = $"{user.Who}, through host id {host}" }
             : new Caller(Role.None, $"an unidentified client, through host id {host},");
-        await LetInAsync(caller, least, context, next);
+        await AdmitAsync(caller, least, context, next);
     }
 
     /// <summary>
     /// The gateway passes TLS connections through from other machines, so the caller header is trusted only on a plain connection.
     /// </summary>
-    static async Task AskGatewayAsync(Gateway gateway, Role least, HttpContext context, RequestDelegate next) =>
+    static async Task CheckGatewayAsync(Gateway gateway, Role least, HttpContext context, RequestDelegate next) =>
         await (!context.Request.IsHttps && await gateway.Process.FindAsync() is { Role: Role.Admin }
             && Caller.Of(context.Request.Headers[CallerHeader].ToString()) is { } caller
-            ? LetInAsync(caller, least, context, next)
+            ? AdmitAsync(caller, least, context, next)
             : Denial.WriteAsync(context, StatusCodes.Status401Unauthorized, "this request needs a token or the key of a host."));
 
     /// <remarks>Other credentials are ignored: they may be intended for a proxy in front of the node.</remarks>
@@ -100,16 +100,16 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         (request.Headers.Authorization.ToString() is var header && header.StartsWith("Bearer ", StringComparison.OrdinalIgnoreCase) ? header[7..].Trim() : PageCookie.TokenOf(request)) is { } token
         && token.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal) ? token : null;
 
-    async Task AskTokenAsync(string shown, Role least, HttpContext context, RequestDelegate next)
+    async Task CheckTokenAsync(string bearer, Role least, HttpContext context, RequestDelegate next)
     {
-        if (!context.Request.IsHttps && context.Features.Get<Asking>() is { IsElsewhere: true })
+        if (!context.Request.IsHttps && context.Features.Get<Peer>() is { IsElsewhere: true })
         {
             await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
                 "this token was sent unencrypted and may be compromised. Revoke it with 'spm access remove', "
                 + "and use a new one over https.");
             return;
         }
-        if (AccessToken.Parse(shown) is not { } token || await auth!.FindAsync(token) is not { } caller)
+        if (AccessToken.Parse(bearer) is not { } token || await auth!.FindAsync(token) is not { } caller)
         {
             PageCookie.Forget(context);
             await Denial.WriteAsync(context, StatusCodes.Status401Unauthorized,
@@ -117,18 +117,18 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
                 + "'spm access list' on a host of the pool shows who has access.");
             return;
         }
-        await LetInAsync(caller, least, context, next);
+        await AdmitAsync(caller, least, context, next);
     }
 
-    static Task LetInAsync(Caller caller, Role least, HttpContext context, RequestDelegate next)
+    static Task AdmitAsync(Caller caller, Role least, HttpContext context, RequestDelegate next)
     {
         context.Features.Set(caller);
         return caller.Role >= least ? next(context) : RefuseAsync(caller, least, context);
     }
 
-    static async Task AskAsync(Asking asking, Role least, HttpContext context, RequestDelegate next)
+    static async Task CheckPeerAsync(Peer peer, Role least, HttpContext context, RequestDelegate next)
     {
-        var caller = await asking.FindAsync();
+        var caller = await peer.FindAsync();
         if (caller?.Role >= least)
         {
             await next(context);
@@ -143,7 +143,7 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             context, StatusCodes.Status401Unauthorized,
             "this node cannot identify the local user, for example because the connection was forwarded. "
             + "Run the command as root without --url, or start the node with --loopback open."),
-        { Role: Role.None, HasToken: false } when context.Features.Get<Asking>() is { IsElsewhere: true } => Denial.WriteAsync(
+        { Role: Role.None, HasToken: false } when context.Features.Get<Peer>() is { IsElsewhere: true } => Denial.WriteAsync(
             context, StatusCodes.Status401Unauthorized,
             $"{caller.Who} may not access this node without a token. Create one with 'spm access add' on a host of the pool; "
             + "pass it in SPM_TOKEN, or over https as 'Authorization: Bearer'."),
@@ -160,9 +160,9 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
 
     static string Word(Role role) => role.ToString().ToLowerInvariant();
 
-    sealed record Gateway(Asking Process);
+    sealed record Gateway(Peer Process);
 
-    sealed class Asking(Socket socket, ICallers callers)
+    sealed class Peer(Socket socket, ICallers callers)
     {
         public Caller? Known { get; private set; }
 

@@ -23,39 +23,39 @@ static class ApiServer
     public const string HostHeader = "Spm-Host";
 
     /// <param name="listener">The TCP socket, already listening; null if a gateway has the port. The caller retains ownership.</param>
-    /// <param name="life">
+    /// <param name="service">
     /// A service that starts and stops with the API. Its shutdown has no timeout, because the framework's 30 s could interrupt a handover.
     /// </param>
-    public static WebApplication Build(Socket? listener, INodeService node, IHostedService? life = null, ApiDoors? doors = null)
+    public static WebApplication Build(Socket? listener, INodeService node, IHostedService? service = null, ApiServerOptions? settings = null)
     {
-        doors ??= new ApiDoors();
-        var access = new Access(doors.Callers, doors.Members, doors.People);
+        settings ??= new ApiServerOptions();
+        var access = new Access(settings.Callers, settings.Members, settings.RemoteAuth);
         // The other builders read appsettings.json from the working directory and watch every directory below it. For a service started in
         // /, that includes all mounts (measured: 5 s to the first response instead of 0.7 s).
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
-            foreach (var door in new[] { listener, doors.Local, doors.Gateway }.OfType<Socket>())
+            foreach (var socket in new[] { listener, settings.Local, settings.Gateway }.OfType<Socket>())
             {
-                kestrel.ListenHandle((ulong)door.Handle, connections =>
+                kestrel.ListenHandle((ulong)socket.Handle, connections =>
                 {
                     connections.Use(ApiErrors.NoteDefects);
-                    if (door == listener)
+                    if (socket == listener)
                     {
-                        connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), doors.Audit).Guard);
+                        connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), settings.Audit).Guard);
                     }
-                    connections.Use(door == doors.Gateway ? access.RememberGateway : access.Remember);
-                    if (door != doors.Local && doors.Members is { } members)
+                    connections.Use(socket == settings.Gateway ? access.RememberGateway : access.Remember);
+                    if (socket != settings.Local && settings.Members is { } members)
                     {
-                        TlsListener.Open(connections, members, doors.People);
+                        TlsListener.Open(connections, members, settings.RemoteAuth);
                     }
                 });
             }
             kestrel.Limits.MaxRequestBodySize = LargestRequestBytes;
         });
-        if (life is not null)
+        if (service is not null)
         {
-            builder.Services.AddSingleton(life).Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+            builder.Services.AddSingleton(service).Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         }
         builder.Services.AddRouting();
         builder.Services.Configure<JsonOptions>(options =>
@@ -69,35 +69,35 @@ static class ApiServer
             }
         });
         var app = builder.Build();
-        if (doors.OwnPath.Length > 0)
+        if (settings.OwnPath.Length > 0)
         {
-            app.Use((context, next) => DomainPath.StripAsync(doors.OwnPath, context, next));
+            app.Use((context, next) => DomainPath.StripAsync(settings.OwnPath, context, next));
         }
-        if (doors.Audit is { } audit)
+        if (settings.Audit is { } audit)
         {
             app.Use(new Audit(audit, node.History, TimeProvider.System).WatchAsync);
         }
         app.Use(ApiErrors.HandleAsync);
-        app.Use(new WebPages(doors.Names).CheckAsync);
+        app.Use(new WebPages(settings.Names).CheckAsync);
         app.UseRouting();
         app.Use(access.CheckAsync);
         app.Use(RouteNames.DecodeAsync);
-        if (doors.Forwarder is { } forwarder)
+        if (settings.Forwarder is { } forwarder)
         {
-            app.Use((context, next) => RememberAsync(forwarder, context, next));
+            app.Use((context, next) => EnableForwardingAsync(forwarder, context, next));
         }
         app.Use((context, next) => ChooseHostAsync(node, context, next));
         MapReading(app, node);
         PoolRoutes.Map(app, node);
         MapLocal(app, node);
         MapHosts(app, node);
-        AccessRoutes.Map(app, node, doors.People);
+        AccessRoutes.Map(app, node, settings.RemoteAuth);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ApiDocument.Map(app);
-        PageRoutes.Map(app, node, doors);
+        PageRoutes.Map(app, node, settings);
         return app;
     }
 
@@ -146,20 +146,20 @@ static class ApiServer
     static void MapHosts(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/handover", Role.Member, (HandOverRequest request, HttpRequest http) =>
-            AtLeaderAsync(node, http, () => Noted(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}", node.Hosts.HandOverAsync(request))));
-        app.MapPost("/v1/handover/notice", Role.Member, (HandOverNotice notice) => node.Hosts.HearAsync(notice));
+            AtLeaderAsync(node, http, () => Audited(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}", node.Hosts.HandOverAsync(request))));
+        app.MapPost("/v1/handover/notice", Role.Member, (HandOverNotice notice) => node.Hosts.HandleNoticeAsync(notice));
         app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, async (string host, HostWishesRequest request, HttpRequest http) =>
-            await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http) : Results.Ok(await Noted(node, http, Wish(host, request), node.Hosts.WishAsync(request))));
-        app.MapPost("/v1/rekey", Role.Admin, (HttpRequest http) => Noted(node, http, "host rekey", node.Hosts.RekeyAsync()));
+            await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http) : Results.Ok(await Audited(node, http, DescribePreferences(host, request), node.Hosts.SetPreferencesAsync(request))));
+        app.MapPost("/v1/rekey", Role.Admin, (HttpRequest http) => Audited(node, http, "host rekey", node.Hosts.RekeyAsync()));
         app.MapPost("/v1/hosts/{host}/confirm-dead", Role.Admin, (string host, ConfirmDeadRequest request, HttpRequest http) =>
-            AtLeaderAsync(node, http, () => Noted(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
+            AtLeaderAsync(node, http, () => Audited(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
     }
 
-    static string Wish(string host, HostWishesRequest request) => request.Maintenance is { } on
+    static string DescribePreferences(string host, HostWishesRequest request) => request.Maintenance is { } on
         ? $"host maintenance '{host}' {(on ? "on" : "off")}" : $"host prefer '{host}' {request.Preference}";
 
     /// <summary>Describes an operation for the audit log, and adds it to the event log if it succeeds.</summary>
-    internal static async Task<T> Noted<T>(INodeService node, HttpRequest http, string what, Task<T> doing)
+    internal static async Task<T> Audited<T>(INodeService node, HttpRequest http, string what, Task<T> doing)
     {
         Audit.Describe(http.HttpContext, what);
         var done = await doing;
@@ -199,7 +199,7 @@ static class ApiServer
     }
 
     /// <summary>Buffers the body, except for disk uploads, so that the request can still be forwarded after it has been parsed.</summary>
-    static Task RememberAsync(IForwarder forwarder, HttpContext context, RequestDelegate next)
+    static Task EnableForwardingAsync(IForwarder forwarder, HttpContext context, RequestDelegate next)
     {
         context.Features.Set(forwarder);
         if (!IsUpload(context.Request))
@@ -213,14 +213,14 @@ static class ApiServer
     {
         if (http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null && Access.CallerOf(http.HttpContext) is { } caller)
         {
-            await forwarder.LookForAsync(url, caller);
+            await forwarder.WaitForKeyAsync(url, caller);
         }
         return ForwarderOf(url, http) is { } passing
-            ? passing : Results.Redirect(Asked(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
+            ? passing : Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
     }
 
     /// <summary>Keeps an HTTPS client on HTTPS in a redirect. Hosts choose TLS themselves, regardless of the scheme.</summary>
-    static string Asked(string url, HttpRequest http) => http.IsHttps && http.HttpContext.Connection.ClientCertificate is null && Uri.TryCreate(url, UriKind.Absolute, out var there)
+    static string RedirectUrl(string url, HttpRequest http) => http.IsHttps && http.HttpContext.Connection.ClientCertificate is null && Uri.TryCreate(url, UriKind.Absolute, out var there)
         ? new UriBuilder(there) { Scheme = Uri.UriSchemeHttps }.Uri.ToString() : url;
 
     /// <summary>
@@ -230,7 +230,7 @@ static class ApiServer
         http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null
         && Access.CallerOf(http.HttpContext) is { } caller
         // HTTP/1.0 has no status 307.
-        && forwarder.Takes(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
+        && forwarder.ShouldForward(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
             ? new Forwarded(forwarder, url, caller) : null;
 
     internal static bool IsUpload(HttpRequest request) =>
@@ -240,7 +240,7 @@ static class ApiServer
     {
         public Task ExecuteAsync(HttpContext httpContext)
         {
-            Audit.Leave(httpContext);
+            Audit.Suppress(httpContext);
             return forwarder.ForwardAsync(httpContext, url, caller);
         }
     }

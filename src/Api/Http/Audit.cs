@@ -23,11 +23,11 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     /// </summary>
     static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events"];
 
-    static readonly TimeSpan Second = TimeSpan.FromSeconds(1), HistoryPace = TimeSpan.FromHours(1);
+    static readonly TimeSpan Second = TimeSpan.FromSeconds(1), EventInterval = TimeSpan.FromHours(1);
 
     readonly Lock gate = new();
-    long? secondBegan, historyTold;
-    int thisSecond, left, sinceTold;
+    long? secondBegan, lastEventAt;
+    int thisSecond, left, sinceEvent;
 
     public async Task WatchAsync(HttpContext context, RequestDelegate next)
     {
@@ -60,7 +60,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     public static void Refuse(HttpContext context, string why) => context.Features.Set(new Reason(why));
 
     /// <summary>Suppresses the audit line, for example because another host executes and logs the request.</summary>
-    public static void Leave(HttpContext context) => context.Features.Set(new Elsewhere());
+    public static void Suppress(HttpContext context) => context.Features.Set(new Elsewhere());
 
     /// <remarks>An aborted GET is not a denial if its caller is unknown: the user of a closed connection cannot be looked up.</remarks>
     static bool IsRefused(HttpContext context) => !IsSuppressed(context) && !IsAbandonedRead(context) && IsDenied(context);
@@ -85,7 +85,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     void Refused(HttpContext context)
     {
         AuditLine? line = null;
-        PoolEvent? told = null;
+        PoolEvent? entry = null;
         lock (gate)
         {
             if (!(secondBegan is { } began && clock.GetElapsedTime(began) < Second))
@@ -101,20 +101,20 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
             {
                 left++;
             }
-            sinceTold++;
-            if (!(historyTold is { } at && clock.GetElapsedTime(at) < HistoryPace))
+            sinceEvent++;
+            if (!(lastEventAt is { } at && clock.GetElapsedTime(at) < EventInterval))
             {
-                told = PoolEvent.Of(EventKind.Refused, $"{context.Request.Method} {context.Request.Path}: {context.Features.Get<Reason>()?.Why ?? "the role does not allow it."}{(sinceTold > 1 ? $" {sinceTold - 1} others since the last such line." : "")}") with { By = Operators.WhoAsks(context) };
-                (historyTold, sinceTold) = (clock.GetTimestamp(), 0);
+                entry = PoolEvent.Of(EventKind.Refused, $"{context.Request.Method} {context.Request.Path}: {context.Features.Get<Reason>()?.Why ?? "the role does not allow it."}{(sinceEvent > 1 ? $" {sinceEvent - 1} others since the last such line." : "")}") with { By = Operators.CallerName(context) };
+                (lastEventAt, sinceEvent) = (clock.GetTimestamp(), 0);
             }
         }
         if (line is not null)
         {
             Write(line);
         }
-        if (told is not null)
+        if (entry is not null)
         {
-            history?.Note(told);
+            history?.Note(entry);
         }
     }
 

@@ -6,9 +6,9 @@ namespace OvirtSpm.Api.Http;
 sealed record Caller(Role Role, string Who, bool HasToken = false, string? From = null)
 {
     /// <summary>The caller on a node that does not authenticate its clients.</summary>
-    public static readonly Caller Anybody = new(Role.Admin, "anybody");
+    public static readonly Caller Anonymous = new(Role.Admin, "anybody");
 
-    public bool IsAnybody => ReferenceEquals(this, Anybody);
+    public bool IsAnonymous => ReferenceEquals(this, Anonymous);
 
     /// <summary>Encodes the caller and its address for a forwarded request.</summary>
     public string ToHeader(string? from) => $"{Role} {Uri.EscapeDataString(Who)} {(HasToken ? "token" : "user")} {from}".TrimEnd();

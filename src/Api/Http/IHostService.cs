@@ -5,7 +5,7 @@ namespace OvirtSpm.Api.Http;
 interface IHostService
 {
     /// <summary>Handles a peer's handover notice.</summary>
-    Task<HandOverNoticeReply> HearAsync(HandOverNotice notice);
+    Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice);
 
     /// <summary>On the SPM: hands the role over, and returns the successor.</summary>
     Task<HandOverReply> HandOverAsync(HandOverRequest request);
@@ -15,7 +15,7 @@ interface IHostService
     Task<string?> RedirectToHostAsync(string host);
 
     /// <summary>Sets this host's SPM preference and maintenance state.</summary>
-    Task<HostWishesReply> WishAsync(HostWishesRequest request);
+    Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request);
 
     /// <summary>Replaces the key with which this host authenticates to the others.</summary>
     Task<RekeyReply> RekeyAsync();

@@ -28,5 +28,5 @@ interface IMembers
     void Refuse(string at, bool answers);
 
     /// <summary>Rereads the storage if the host at this address is not known yet.</summary>
-    Task LookForAsync(string host, int port);
+    Task DiscoverAsync(string host, int port);
 }

@@ -8,10 +8,10 @@ interface IRemoteAuth
     /// <summary>
     /// The certificate for browsers and generic clients: the administrator's own, or one signed by the pool's CA. Null until either exists.
     /// </summary>
-    SslStreamCertificateContext? Shown { get; }
+    SslStreamCertificateContext? WebCertificate { get; }
 
     /// <summary>The certificate signed by the pool's CA, for clients that pin the CA. Null until this host has the CA key.</summary>
-    SslStreamCertificateContext? Signed { get; }
+    SslStreamCertificateContext? PoolCertificate { get; }
 
     /// <summary>The CA's private key, for other hosts of the pool; null if this host does not have it.</summary>
     string? Key { get; }

@@ -13,7 +13,7 @@ static class MoveRoutes
     public static void Map(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/departures", Role.Mover, (DepartureRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
-            node, http, () => ApiServer.Noted(
+            node, http, () => ApiServer.Audited(
                 node, http, $"volume {(request.Stays ? "copy" : "move")} '{request.Volume}' to another pool",
                 node.Transfers.BeginDepartureAsync(request)),
             reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));

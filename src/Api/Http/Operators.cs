@@ -11,12 +11,12 @@ static class Operators
     {
         if (what is not null)
         {
-            history.Note(PoolEvent.Of(EventKind.Operator, what) with { By = WhoAsks(http.HttpContext), Volume = volume });
+            history.Note(PoolEvent.Of(EventKind.Operator, what) with { By = CallerName(http.HttpContext), Volume = volume });
         }
     }
 
     /// <returns>The caller's name, or only its address if it is anonymous.</returns>
-    public static string? WhoAsks(HttpContext context) => Access.CallerOf(context) is { IsAnybody: false } caller
+    public static string? CallerName(HttpContext context) => Access.CallerOf(context) is { IsAnonymous: false } caller
         ? caller.HasToken ? $"{caller.Who} at {AddressOf(context)}" : caller.Who : AddressOf(context);
 
     /// <returns>Null for a client on the node's Unix socket.</returns>
@@ -30,7 +30,7 @@ static class Operators
         if (request is ExtendVolumeRequest { HostId: not null })
         {
             // A host's own extend is not audited, even if that host has no key.
-            Audit.Leave(http.HttpContext);
+            Audit.Suppress(http.HttpContext);
         }
         Audit.Describe(http.HttpContext, Describe(request), (request as ITaskRequest)?.Request);
     }
@@ -55,11 +55,11 @@ static class Operators
         CreateVolumeRequest asked => $"volume create {Name(asked.Alias ?? asked.Volume)}",
         ExtendVolumeRequest { HostId: null } asked => $"volume extend {Name(asked.Volume)} to {SizeText.Format(asked.SizeBytes)}",
         DeleteVolumeRequest asked => $"volume delete {Name(alias ?? asked.Volume)}",
-        VolumeChange.Describe asked => $"volume rename {Name(asked.Volume)} to {Name(asked.Alias)}",
-        VolumeChange.Freeze asked => $"snapshot create {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.Rename asked => $"volume rename {Name(asked.Volume)} to {Name(asked.Alias)}",
+        VolumeChange.CreateSnapshot asked => $"snapshot create {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange.Revert asked => $"snapshot revert {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange.Pull asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)} --pull",
-        VolumeChange.Squash asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.DeleteSnapshot asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange asked => $"volume {asked.OperationName()} {Name(alias ?? asked.Volume)}",
         ReplicaRequest asked => $"volume copy {Name(asked.Volume)} from {asked.From}",
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",

@@ -11,11 +11,11 @@ static class PageCookie
     const string Name = "__Host-spm";
 
     /// <summary>The cookie is long-lived, because an operator who is paged at night may not have a token at hand.</summary>
-    static readonly TimeSpan Lasts = TimeSpan.FromDays(90);
+    static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);
 
     public static string? TokenOf(HttpRequest request) => request.Cookies[Name];
 
-    public static void Keep(HttpContext context, string token) => context.Response.Cookies.Append(Name, token, Options(Lasts));
+    public static void Keep(HttpContext context, string token) => context.Response.Cookies.Append(Name, token, Options(Lifetime));
 
     public static void Forget(HttpContext context)
     {
@@ -25,5 +25,5 @@ static class PageCookie
         }
     }
 
-    static CookieOptions Options(TimeSpan? lasts) => new() { HttpOnly = true, Secure = true, SameSite = SameSiteMode.Strict, Path = "/", MaxAge = lasts };
+    static CookieOptions Options(TimeSpan? lifetime) => new() { HttpOnly = true, Secure = true, SameSite = SameSiteMode.Strict, Path = "/", MaxAge = lifetime };
 }

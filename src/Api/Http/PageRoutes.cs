@@ -8,12 +8,12 @@ namespace OvirtSpm.Api.Http;
 /// <summary>The routes of the web UI: its files, its live data and the login session.</summary>
 static class PageRoutes
 {
-    public static void Map(WebApplication app, INodeService node, ApiDoors doors)
+    public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
-        var readings = new LiveReadings(new NodeSight(node, doors.Others), TimeProvider.System);
+        var readings = new LiveReadings(new NodeWebSource(node, options.Others), TimeProvider.System);
         _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping).NoteDefects("recording the space history");
         app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
-            LiveStream.SendAsync(http, readings, Introduce(http), () => MayLookAsync(http, doors.People)));
+            LiveStream.SendAsync(http, readings, UserRow(http), () => MayViewAsync(http, options.RemoteAuth)));
         MapFilesAndSession(app);
     }
 
@@ -40,7 +40,7 @@ static class PageRoutes
         });
     }
 
-    static string Introduce(HttpContext http)
+    static string UserRow(HttpContext http)
     {
         var (caller, gateway) = (Access.CallerOf(http), Access.IsFromGateway(http));
         // A gateway does not forward the cookie.
@@ -49,7 +49,7 @@ static class PageRoutes
         return JsonSerializer.Serialize(new object[] { new object[] { "you", "", you } }, WireJson.Options);
     }
 
-    public static async ValueTask<bool> MayLookAsync(HttpContext http, IRemoteAuth? auth) =>
+    public static async ValueTask<bool> MayViewAsync(HttpContext http, IRemoteAuth? auth) =>
         auth is null || Access.TokenOf(http.Request) is not { } shown
         || AccessToken.Parse(shown) is { } token && await auth.FindAsync(token) is { Role: >= Role.Viewer };
 }

@@ -32,28 +32,28 @@ static class TlsListener
     /// <param name="members">Null for a gateway, which is no member of a domain.</param>
     /// <param name="divert">Gets each TLS connection before the handshake.</param>
     public static void Open(
-        ListenOptions door, IMembers? members, IRemoteAuth? auth, Func<ConnectionDelegate, ConnectionDelegate>? divert = null)
+        ListenOptions listener, IMembers? members, IRemoteAuth? auth, Func<ConnectionDelegate, ConnectionDelegate>? divert = null)
     {
         SslStreamCertificateContext? shown = null;
-        door.Protocols = HttpProtocols.Http1;
+        listener.Protocols = HttpProtocols.Http1;
         ConnectionDelegate plain = _ => Task.CompletedTask;
-        door.Use(next => async connection =>
+        listener.Use(next => async connection =>
         {
             if (await IsTlsAsync(connection) is { } isTls)
             {
                 await (isTls ? next : plain)(connection);
             }
         });
-        door.Use(divert ?? (next => next));
-        door.UseHttps(new TlsHandshakeCallbackOptions
+        listener.Use(divert ?? (next => next));
+        listener.UseHttps(new TlsHandshakeCallbackOptions
         {
             OnConnection = asked => ValueTask.FromResult(new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = DomainPath.WithoutDomain(asked.ClientHelloInfo.ServerName) switch
                 {
                     ServerName => null,
-                    PoolName => auth?.Signed,
-                    _ => auth?.Shown,
+                    PoolName => auth?.PoolCertificate,
+                    _ => auth?.WebCertificate,
                 } ?? Own(),
                 ClientCertificateRequired = DomainPath.WithoutDomain(asked.ClientHelloInfo.ServerName) == ServerName,
                 CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
@@ -62,7 +62,7 @@ static class TlsListener
                 RemoteCertificateValidationCallback = (_, _, _, _) => true,
             }),
         });
-        door.Use(next => async connection =>
+        listener.Use(next => async connection =>
         {
             var tls = connection.Features.GetRequiredFeature<ISslStreamFeature>().SslStream;
             if (DomainPath.WithoutDomain(tls.TargetHostName) != ServerName
@@ -83,19 +83,19 @@ static class TlsListener
         }
 
         // Plain connections enter the pipeline here, after the TLS stages.
-        door.Use(next => plain = next);
+        listener.Use(next => plain = next);
     }
 
     /// <returns>Null if no byte arrives before the timeout or shutdown. Browsers open connections that they may never use.</returns>
     static async Task<bool?> IsTlsAsync(ConnectionContext connection)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(
             connection.ConnectionClosed, connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
-        patience.CancelAfter(FirstByteLimit);
+        timeout.CancelAfter(FirstByteLimit);
         System.IO.Pipelines.ReadResult read;
         try
         {
-            read = await connection.Transport.Input.ReadAsync(patience.Token);
+            read = await connection.Transport.Input.ReadAsync(timeout.Token);
         }
         catch (Exception silent) when (silent is OperationCanceledException or IOException)
         {

@@ -32,18 +32,18 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             throw Refusal.Invalid($"an upload of {request.SizeBytes} bytes is refused: specify the size of the disk, "
                 + $"up to {SizeText.Format(DomainLimits.LargestDiskBytes)}, and the volume to create.");
         }
-        var (id, verbs) = (tasks.Id(request.Volume.Request), leading());
+        var (id, pool) = (tasks.Id(request.Volume.Request), leading());
         var upload = new Upload(request.SizeBytes, IdleLimit, clock);
         return await BeginAsync(
             uploads, id, "upload", request.Volume.Volume, upload, upload.Opened,
-            (progress, stop) => verbs.UploadVolumeAsync(request.Volume with { Request = id }, upload, progress, stop));
+            (progress, stop) => pool.UploadVolumeAsync(request.Volume with { Request = id }, upload, progress, stop));
     }
 
     public async Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null)
     {
-        var (id, verbs) = (tasks.Id(request), leading());
+        var (id, pool) = (tasks.Id(request), leading());
         var download = new Download(IdleLimit, clock) { Since = since };
-        return await BeginAsync(downloads, id, "download", reference, download, download.Opened, (_, stop) => verbs.DownloadVolumeAsync(reference, download, stop));
+        return await BeginAsync(downloads, id, "download", reference, download, download.Opened, (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
     }
 
     public async Task<DepartureReply> BeginDepartureAsync(DepartureRequest request)
@@ -52,18 +52,18 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         {
             throw Refusal.Invalid("the request is incomplete: 'volume' is the volume to move, 'request' is the id of the departure.");
         }
-        var (id, verbs) = (tasks.Id(request.Request), leading());
+        var (id, pool) = (tasks.Id(request.Request), leading());
         if (tasks.Find(id) is { HasEnded: true })
         {
             // This is a late duplicate. A reopened departure would wait for a client that has already finished.
             throw Refusal.Conflict($"the departure {id} has finished. Use a new id.");
         }
-        if (!verbs.Has(request))
+        if (!pool.Has(request))
         {
             return new DepartureReply(request.From, Transfer: null, ExtentBytes: 0, Volumes: []);
         }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
-        await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => verbs.LeaveVolumeAsync(request, id, mine, stop));
+        await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => pool.LeaveVolumeAsync(request, id, mine, stop));
         // If this request joined a departure with the same id, that one may not be open yet.
         var open = Departure(id);
         await Task.WhenAny(open.Opened, tasks.EndOf(id));
@@ -78,7 +78,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         var (received, missing) = uploads.TryGetValue(transfer, out var upload) ? upload.Progress : (0, []);
         if (departures.TryGetValue(transfer, out var departure))
         {
-            departure.Hear();
+            departure.KeepAlive();
         }
         var size = upload?.SizeBytes ?? (downloads.TryGetValue(transfer, out var download) ? download.SizeBytes : departure?.SizeBytes ?? task.Result?.VirtualSizeBytes ?? 0);
         return new TransferReply(

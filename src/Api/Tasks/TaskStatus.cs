@@ -1,8 +1,8 @@
 namespace OvirtSpm.Api.Tasks;
 
 /// <summary>The immutable state of a task. Each transition returns the next state, and a final state never changes.</summary>
-/// <param name="Fixed">Why the task cannot be cancelled; null if it can.</param>
-sealed record TaskStatus(string Id, string Kind, string Volume, string? Fixed)
+/// <param name="WhyNotCancelled">Why the task cannot be cancelled; null if it can.</param>
+sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCancelled)
 {
     public string State { get; private init; } = "running";
 
@@ -20,7 +20,7 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? Fixed)
     public TaskStatus At(double share) => HasEnded || double.IsNaN(share) ? this : this with { Progress = Math.Max(Progress, Math.Clamp(share, 0, 1)) };
 
     /// <exception cref="Refusal">The task cannot be cancelled.</exception>
-    public TaskStatus Cancelling() => HasEnded ? this : Fixed is null ? this with { State = "cancelling" } : throw Refusal.Conflict(Fixed);
+    public TaskStatus Cancelling() => HasEnded ? this : WhyNotCancelled is null ? this with { State = "cancelling" } : throw Refusal.Conflict(WhyNotCancelled);
 
     /// <param name="result">The volume, or the reply to a deletion.</param>
     public TaskStatus Done(object result) => HasEnded ? this : this with { State = "done", Progress = 1, Result = result as VolumeReply, Deleted = result as DeleteVolumeReply };
@@ -33,6 +33,6 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? Fixed)
         : Failed(Refusal.Unavailable("it was interrupted; its partial work is rolled back. Try again."));
 
     public TaskReply Reply() => new(
-        Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && Fixed is null, Error?.Message, Error?.Code.ToString(),
+        Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && WhyNotCancelled is null, Error?.Message, Error?.Code.ToString(),
         Result, Deleted, Reason: Error?.Reason);
 }

@@ -1,5 +1,5 @@
 namespace OvirtSpm.Api.Web;
 
-/// <param name="Look">Null if the host did not respond.</param>
+/// <param name="Report">Null if the host did not respond.</param>
 /// <param name="Silence">The error, if the host did not respond.</param>
-sealed record HostAnswer(HostLook? Look, string? Silence);
+sealed record HostAnswer(HostReport? Report, string? Silence);

@@ -14,11 +14,11 @@ sealed record HostRow(
     /// <param name="own">The status of the node that serves the web UI. Its timeouts apply to the whole pool.</param>
     public static HostRow Of(HostReply host, HostAnswer? answer, StatusReply own)
     {
-        var status = answer?.Look?.Status;
+        var status = answer?.Report?.Status;
         return new HostRow(
             host.Name, host.State, host.Role, host.Kind, host.Url, host.Build, host.Preference > 0 ? host.Preference : null, host.Maintenance ? true : null,
             host.State == "live" ? Late(host.SinceSeconds, own) : Whole(host.SinceSeconds), Whole(status?.LeaseMarginSeconds), LeaseTimeouts * own.IoTimeoutSeconds,
-            answer?.Look is not null ? true : host.Reached, status?.Role, answer?.Silence);
+            answer?.Report is not null ? true : host.Reached, status?.Role, answer?.Silence);
     }
 
     /// <returns>Null as long as the next renewal is not late.</returns>

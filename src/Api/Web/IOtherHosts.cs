@@ -7,5 +7,5 @@ interface IOtherHosts
 {
     /// <param name="url">The host's address, from its host record.</param>
     /// <exception cref="Refusal">The host does not respond.</exception>
-    Task<HostLook> AskAsync(string url);
+    Task<HostReport> AskAsync(string url);
 }

@@ -3,25 +3,25 @@ using System.Collections.Concurrent;
 namespace OvirtSpm.Api.Web;
 
 /// <summary>Polls the pool for the web UI. All viewers share the results, and polling stops when there are none.</summary>
-sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
+sealed class LiveReadings(IWebSource pool, TimeProvider clock)
 {
     /// <summary>This node's state comes from memory, so it can be polled often enough to show disks growing.</summary>
-    static readonly TimeSpan OwnPace = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan OwnInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The SPM is polled more often than other hosts, because it reports the pool's space and tasks.</summary>
-    static readonly TimeSpan LeaderPace = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan LeaderInterval = TimeSpan.FromSeconds(2);
 
-    static readonly TimeSpan OthersPace = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan OthersInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>The interval for host records and recent events, which take a few small reads.</summary>
-    static readonly TimeSpan RecordsPace = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan RecordsInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Listing thousands of volumes reads megabytes from the LUN. Leases are renewed there every 2 T + 0.5 s, and a delayed renewal counts
     /// as slow storage. The pause is therefore 50 times the duration of the last listing, but at least this long. Meanwhile, the hosts
     /// report which volumes grow.
     /// </summary>
-    static readonly TimeSpan VolumesPace = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan VolumesInterval = TimeSpan.FromSeconds(5);
 
     const int VolumesShare = 50;
 
@@ -29,7 +29,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
     static readonly TimeSpan LongestVolumesPause = TimeSpan.FromMinutes(1);
 
     /// <summary>A host or a LUN that takes longer than this is shown as unresponsive.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
 
     const int AskedAtOnce = 8;
 
@@ -40,32 +40,32 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
     TaskCompletionSource drawn = new();
     CancellationTokenSource? reading;
     long volumesNext;
-    int lookers, self;
+    int viewers, self;
 
     public LiveRows Rows { get; } = new();
 
     public SpaceHistory Space { get; } = new(pool, clock);
 
     /// <summary>Keeps the rows up to date until the result is disposed.</summary>
-    public IDisposable Look()
+    public IDisposable Subscribe()
     {
         lock (gate)
         {
-            if (lookers++ == 0)
+            if (viewers++ == 0)
             {
                 var stop = (reading = new CancellationTokenSource()).Token;
                 (hosts, drawn) = (null, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
                 _ = Task.Run(() => ReadAsync(stop), CancellationToken.None);
             }
         }
-        return new Looker(this);
+        return new Subscription(this);
     }
 
-    void Leave()
+    void Unsubscribe()
     {
         lock (gate)
         {
-            if (--lookers == 0)
+            if (--viewers == 0)
             {
                 reading!.Cancel();
                 _ = ForgetAsync(reading);
@@ -88,11 +88,11 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
     }
 
     Task ReadAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync("the hosts", () => RecordsPace, async () => hosts = await OfLunAsync("the hosts", pool.HostsAsync()), stop),
-        RepeatAsync("this node", () => OwnPace, AwaitHostsAsync, stop),
-        RepeatAsync("the SPM", () => LeaderPace, () => AskAsync(host => host.Role == "spm", stop), stop),
-        RepeatAsync("other hosts", () => OthersPace, () => AskAsync(host => host.Role != "spm", stop), stop),
-        RepeatAsync("the events", () => RecordsPace, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
+        RepeatAsync("the hosts", () => RecordsInterval, async () => hosts = await OfLunAsync("the hosts", pool.HostsAsync()), stop),
+        RepeatAsync("this node", () => OwnInterval, AwaitHostsAsync, stop),
+        RepeatAsync("the SPM", () => LeaderInterval, () => AskAsync(host => host.Role == "spm", stop), stop),
+        RepeatAsync("other hosts", () => OthersInterval, () => AskAsync(host => host.Role != "spm", stop), stop),
+        RepeatAsync("the events", () => RecordsInterval, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
         RepeatVolumesAsync(stop));
 
     async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
@@ -136,11 +136,11 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
     {
         try
         {
-            return await read.WaitAsync(Patience, clock);
+            return await read.WaitAsync(ReadTimeout, clock);
         }
         catch (TimeoutException)
         {
-            troubles[what] = $"the LUN has not responded for {Patience.TotalSeconds:0} s";
+            troubles[what] = $"the LUN has not responded for {ReadTimeout.TotalSeconds:0} s";
             return await read;
         }
     }
@@ -152,7 +152,7 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
     {
         if (hosts is null)
         {
-            await drawn.Task.WaitAsync(Patience, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await drawn.Task.WaitAsync(ReadTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             hosts ??= [];
         }
     }
@@ -174,10 +174,10 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         drawn.TrySetResult();
     }
 
-    async Task AskAsync(Func<HostReply, bool> isMeant, CancellationToken stop)
+    async Task AskAsync(Func<HostReply, bool> filter, CancellationToken stop)
     {
         await drawn.Task;
-        var asked = (hosts ?? []).Where(host => host.HostId != self && isMeant(host)).ToList();
+        var asked = (hosts ?? []).Where(host => host.HostId != self && filter(host)).ToList();
         await Parallel.ForEachAsync(asked, new ParallelOptions { MaxDegreeOfParallelism = AskedAtOnce, CancellationToken = CancellationToken.None }, async (host, _) =>
         {
             if (stop.IsCancellationRequested)
@@ -191,14 +191,14 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
             }
             try
             {
-                if (await pool.AskAsync(host).WaitAsync(Patience, clock, CancellationToken.None) is { } look)
+                if (await pool.AskAsync(host).WaitAsync(ReadTimeout, clock, CancellationToken.None) is { } report)
                 {
-                    answers[host.HostId] = new HostAnswer(look, null);
+                    answers[host.HostId] = new HostAnswer(report, null);
                 }
             }
             catch (Exception silent) when (silent is Refusal or TimeoutException)
             {
-                answers[host.HostId] = new HostAnswer(null, silent is Refusal ? silent.Message : $"no answer within {Patience.TotalSeconds:0} s");
+                answers[host.HostId] = new HostAnswer(null, silent is Refusal ? silent.Message : $"no answer within {ReadTimeout.TotalSeconds:0} s");
             }
         });
     }
@@ -213,17 +213,17 @@ sealed class LiveReadings(IPoolSight pool, TimeProvider clock)
         }
         finally
         {
-            var pause = Math.Clamp(clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesPace.TotalSeconds, LongestVolumesPause.TotalSeconds);
+            var pause = Math.Clamp(clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds);
             volumesNext = clock.GetTimestamp() + (long)(pause * clock.TimestampFrequency);
         }
     }
 
     TimeSpan VolumesPause() => clock.GetElapsedTime(clock.GetTimestamp(), volumesNext) is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero;
 
-    sealed class Looker(LiveReadings readings) : IDisposable
+    sealed class Subscription(LiveReadings readings) : IDisposable
     {
-        LiveReadings? looked = readings;
+        LiveReadings? owner = readings;
 
-        public void Dispose() => Interlocked.Exchange(ref looked, null)?.Leave();
+        public void Dispose() => Interlocked.Exchange(ref owner, null)?.Unsubscribe();
     }
 }

@@ -9,16 +9,16 @@ namespace OvirtSpm.Api.Web;
 static class LiveStream
 {
     /// <summary>A delay that batches updates, because several polls often complete together.</summary>
-    static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The keepalive interval. It lets both ends detect a dead connection, and bounds the time until the token is checked again.
     /// </summary>
-    static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(10);
 
     /// <param name="first">The initial row, which is specific to this viewer.</param>
-    /// <param name="mayLook">Rechecks the authorization before each update, because a stream can last for days.</param>
-    public static async Task SendAsync(HttpContext context, LiveReadings readings, string first, Func<ValueTask<bool>> mayLook)
+    /// <param name="mayView">Rechecks the authorization before each update, because a stream can last for days.</param>
+    public static async Task SendAsync(HttpContext context, LiveReadings readings, string first, Func<ValueTask<bool>> mayView)
     {
         // On shutdown, the server waits for open requests. Close the stream so that it does not delay that.
         var closing = context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
@@ -28,17 +28,17 @@ static class LiveStream
         context.Response.Headers.XContentTypeOptions = "nosniff";
         try
         {
-            await using var body = Pack(context);
+            await using var body = Compress(context);
             await WriteAsync(body, first, ended.Token);
-            using var looking = readings.Look();
+            using var subscription = readings.Subscribe();
             for (var seen = 0L; !ended.IsCancellationRequested;)
             {
-                await Task.WhenAny(readings.Rows.NewsSince(seen), Task.Delay(LongestSilence, ended.Token));
-                if (!await mayLook())
+                await Task.WhenAny(readings.Rows.NewsSince(seen), Task.Delay(KeepAliveInterval, ended.Token));
+                if (!await mayView())
                 {
                     return;
                 }
-                await Task.Delay(Gathering, ended.Token);
+                await Task.Delay(BatchDelay, ended.Token);
                 (seen, var news) = readings.Rows.Since(seen);
                 await WriteAsync(body, news, ended.Token);
             }
@@ -53,7 +53,7 @@ static class LiveStream
     /// With thousands of volumes, gzip reduces the first message to a tenth. The stream has no secret that a compression side channel could
     /// leak.
     /// </remarks>
-    static Stream Pack(HttpContext context)
+    static Stream Compress(HttpContext context)
     {
         if (!context.Request.Headers.AcceptEncoding.ToString().Contains("gzip", StringComparison.Ordinal))
         {

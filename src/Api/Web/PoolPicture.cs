@@ -7,18 +7,18 @@ static class PoolPicture
     /// <param name="troubles">What could not be read, and why.</param>
     public static void Draw(LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers, IReadOnlyDictionary<string, string> troubles)
     {
-        var looks = answers.Where(answer => answer.Value.Look is not null).Select(answer => answer.Value.Look!).OrderBy(look => look.Status.HostId).ToList();
-        var leader = looks.Find(look => look.Status.Role == HostLook.Leading);
+        var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!).OrderBy(report => report.Status.HostId).ToList();
+        var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
         rows.Put("node", new NodeRow(
             own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own),
             own.FailoverBoundSeconds,
             own.Kind));
-        rows.Put("warnings", WarningsOf(looks, troubles));
+        rows.Put("warnings", WarningsOf(reports, troubles));
         rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
-        rows.Put("guests", looks.SelectMany(look => look.Guests.Select(guest => ($"{look.Status.HostId}/{guest.Name}", (object)new GuestRow(
-            guest.Name, look.Status.Name, guest.State, guest.Why, guest.StorageError, [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
-        rows.Put("disks", Disks(looks));
-        rows.Put("latency", LatencyRow.Of(looks.SelectMany(look => look.Guests)));
+        rows.Put("guests", reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
+            guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError, [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
+        rows.Put("disks", Disks(reports));
+        rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         if (leader is not null)
         {
             rows.Put("space", leader.Status.Space is { } space ? [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })] : []);
@@ -28,10 +28,10 @@ static class PoolPicture
     }
 
     /// <summary>Lists each distinct warning once, with the hosts that report it.</summary>
-    static List<WarningRow> WarningsOf(List<HostLook> looks, IReadOnlyDictionary<string, string> troubles) =>
+    static List<WarningRow> WarningsOf(List<HostReport> reports, IReadOnlyDictionary<string, string> troubles) =>
     [
-        .. looks.SelectMany(look => (look.Status.Ranked ?? [.. look.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, look.Status.Name)))
-            .GroupBy(said => said.warning, said => said.Name).Select(said => new WarningRow(said.Key.Text, said.Key.Level, [.. said.Distinct()])),
+        .. reports.SelectMany(report => (report.Status.Ranked ?? [.. report.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, report.Status.Name)))
+            .GroupBy(entry => entry.warning, entry => entry.Name).Select(entry => new WarningRow(entry.Key.Text, entry.Key.Level, [.. entry.Distinct()])),
         .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow(
             $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
     ];
@@ -39,16 +39,16 @@ static class PoolPicture
     /// <summary>
     /// The current sizes of active disks, from the hosts that serve them. The volume list is read from the LUN less often.
     /// </summary>
-    static IEnumerable<(string, object)> Disks(List<HostLook> looks)
+    static IEnumerable<(string, object)> Disks(List<HostReport> reports)
     {
         var disks = new Dictionary<string, DiskRow>();
-        foreach (var look in looks)
+        foreach (var report in reports)
         {
-            foreach (var active in look.Status.Active.Where(active => !active.ReadOnly))
+            foreach (var active in report.Status.Active.Where(active => !active.ReadOnly))
             {
                 disks[active.Volume] = new DiskRow(active.AllocatedBytes, null, active.HeldWrites > 0 ? active.HeldWrites : null);
             }
-            foreach (var disk in look.Guests.SelectMany(guest => guest.Disks).Where(disk => disk.HighestWrittenBytes is not null))
+            foreach (var disk in report.Guests.SelectMany(guest => guest.Disks).Where(disk => disk.HighestWrittenBytes is not null))
             {
                 disks[disk.Volume] = new DiskRow(Math.Max(disk.AllocatedBytes, disks.GetValueOrDefault(disk.Volume)?.Allocated ?? 0), disk.HighestWrittenBytes, disks.GetValueOrDefault(disk.Volume)?.Held);
             }

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Api.Web;
 
 /// <summary>The pool's free space over the last day, in memory, for the graph in the web UI.</summary>
-sealed class SpaceHistory(IPoolSight pool, TimeProvider clock)
+sealed class SpaceHistory(IWebSource pool, TimeProvider clock)
 {
     const int MostSamples = 288;
 

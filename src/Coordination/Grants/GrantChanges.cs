@@ -1,12 +1,12 @@
 namespace OvirtSpm.Coordination.Grants;
 
 /// <summary>Adds and revokes grants on the SPM, one change at a time.</summary>
-sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wallClock)
+sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvider wallClock)
 {
-    readonly AccessStore store = new(ground);
+    readonly AccessStore store = new(controlArea);
     readonly SemaphoreSlim one = new(1);
 
-    public Task<GrantReply> AddAsync(AddGrantRequest asked) => AloneAsync(async () =>
+    public Task<GrantReply> AddAsync(AddGrantRequest asked) => SerializedAsync(async () =>
     {
         if (asked is not { Name: not null, SecretHash: not null })
         {
@@ -25,7 +25,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
         }
         foreach (var (copies, _) in grants)
         {
-            if (copies.Newest is { } there && !there.IsOver(now) && there.Name == asked.Name)
+            if (copies.Newest is { } there && !there.IsExpiredOrRevoked(now) && there.Name == asked.Name)
             {
                 return there.Secret == asked.SecretHash && there.Role == role ? GrantList.Describe(there, pin)
                     : throw Refusal.Conflict(
@@ -33,7 +33,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
                         "Revoke it first with 'spm access remove', or choose another name.");
             }
         }
-        var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsOver(now) != false)
+        var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsExpiredOrRevoked(now) != false)
             // Reuse a number only as a last resort, so that an old token in a log is not confused with a new grant.
             .OrderBy(one => one.grant.Copies.Newest?.Sequence ?? 0).Select(one => (one.Number, one.grant.Copies)).FirstOrDefault();
         if (free == 0)
@@ -41,7 +41,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
             throw Refusal.NoSpace(
                 $"the pool has reached its limit of {GrantRecord.Most} grants. Revoke some; 'spm access list' shows them.");
         }
-        var made = new GrantRecord(ground.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
+        var made = new GrantRecord(controlArea.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
         if (made.Problem() is { } problem)
         {
             throw Refusal.Invalid($"access for '{asked.Name}' cannot be stored: {problem}.");
@@ -50,12 +50,12 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
         return GrantList.Describe(made, pin);
     });
 
-    public Task<GrantReply> RemoveAsync(RemoveGrantRequest asked) => AloneAsync(async () =>
+    public Task<GrantReply> RemoveAsync(RemoveGrantRequest asked) => SerializedAsync(async () =>
     {
         var (now, name) = (wallClock.GetUtcNow(), asked.Name.Trim());
         foreach (var (copies, _) in await store.ReadGrantsAsync())
         {
-            if (copies.Newest is { } there && !there.IsOver(now) && there.Name == name && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
+            if (copies.Newest is { } there && !there.IsExpiredOrRevoked(now) && there.Name == name && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
             {
                 await store.WriteAsync(fence, there.Number, copies, sequence => there with { Sequence = sequence, Role = null });
                 return GrantList.Describe(there, null);
@@ -66,7 +66,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
     });
 
     /// <param name="replaces">The pin of the CA to replace; null if there is none yet.</param>
-    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => AloneAsync(async () =>
+    public Task SetAuthorityAsync(byte[] certificate, string? replaces) => SerializedAsync(async () =>
     {
         var before = await store.ReadAuthorityAsync();
         if (GrantList.PinOf(before.Newest) != replaces)
@@ -79,7 +79,7 @@ sealed class GrantChanges(IControlArea ground, PoolFence fence, TimeProvider wal
 
     async Task<string?> PinAsync() => GrantList.PinOf((await store.ReadAuthorityAsync()).Newest);
 
-    async Task<T> AloneAsync<T>(Func<Task<T>> change)
+    async Task<T> SerializedAsync<T>(Func<Task<T>> change)
     {
         await one.WaitAsync();
         try

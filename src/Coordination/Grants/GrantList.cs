@@ -6,15 +6,15 @@ namespace OvirtSpm.Coordination.Grants;
 static class GrantList
 {
     /// <returns>All grants that have not been revoked, including expired ones.</returns>
-    public static async Task<AccessReply> ReadAsync(IControlArea ground)
+    public static async Task<AccessReply> ReadAsync(IControlArea controlArea)
     {
-        var store = new AccessStore(ground);
+        var store = new AccessStore(controlArea);
         var pin = PinOf((await store.ReadAuthorityAsync()).Newest);
         return new AccessReply(pin, [.. (await store.ReadGrantsAsync()).Select(grant => grant.Copies.Newest).OfType<GrantRecord>().Where(grant => grant.Role is not null).Select(grant => Describe(grant, pin))]);
     }
 
-    public static async Task<AuthorityReply> ReadAuthorityAsync(IControlArea ground) =>
-        (await new AccessStore(ground).ReadAuthorityAsync()).Newest is { } record
+    public static async Task<AuthorityReply> ReadAuthorityAsync(IControlArea controlArea) =>
+        (await new AccessStore(controlArea).ReadAuthorityAsync()).Newest is { } record
         ? Describe(record) : throw Refusal.NotFound("the pool has no certificate authority yet: no node of this version has been SPM.");
 
     public static AuthorityReply Describe(AuthorityRecord record)

@@ -28,7 +28,7 @@ sealed class DeadlineEnforcer(WatchdogKind kind, IWatchdog watchdog, IKillTimer?
     {
         lock (gate)
         {
-            return terms.Any(fence => fence.InsideFor > stuckAfter)
+            return terms.Any(fence => fence.OldestStepAge > stuckAfter)
                 ? $"a write to the pool's metadata has made no progress for {stuckAfter.TotalSeconds:0} s because the storage is not " +
                   "responding; giving up the SPM lease"
                 : null;

@@ -6,12 +6,12 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <param name="Lease">Meaningless unless <paramref name="Error"/> is None.</param>
 sealed record HostHolder(int HostId, RecordError Error, LeaderRecord? Lease)
 {
-    public bool IsBelieved => Error == RecordError.None;
+    public bool IsReadable => Error == RecordError.None;
 
     /// <summary>A description for messages.</summary>
-    public string Name => IsBelieved ? $"host id {HostId} ('{Lease!.Resource}')" : $"host id {HostId} (its sector is damaged: {Error})";
+    public string Name => IsReadable ? $"host id {HostId} ('{Lease!.Resource}')" : $"host id {HostId} (its sector is damaged: {Error})";
 
     /// <summary>True if the host id was not renewed, released or reacquired between the two reads.</summary>
-    public bool IsSameLife(HostHolder now) =>
-        IsBelieved && now.IsBelieved && HostId == now.HostId && Lease!.OwnerGeneration == now.Lease!.OwnerGeneration && Lease.Timestamp == now.Lease.Timestamp;
+    public bool IsUnchanged(HostHolder now) =>
+        IsReadable && now.IsReadable && HostId == now.HostId && Lease!.OwnerGeneration == now.Lease!.OwnerGeneration && Lease.Timestamp == now.Lease.Timestamp;
 }

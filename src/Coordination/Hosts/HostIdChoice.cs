@@ -15,12 +15,12 @@ static class HostIdChoice
     /// different ids.
     /// </returns>
     /// <exception cref="Refusal">There is none left.</exception>
-    public static async Task<int> FindAsync(IControlArea ground, string name, IReadOnlySet<int> taken)
+    public static async Task<int> FindAsync(IControlArea controlArea, string name, IReadOnlySet<int> taken)
     {
-        var size = ground.SectorSize;
+        var size = controlArea.SectorSize;
         var sectors = new byte[Last * size];
-        await ground.Ids.ReadAsync(0, sectors);
-        var records = await new HostRecordStore(ground).ReadUpToAsync(Last);
+        await controlArea.Ids.ReadAsync(0, sectors);
+        var records = await new HostRecordStore(controlArea).ReadUpToAsync(Last);
         var unused = new List<int>();
         foreach (var id in Enumerable.Range(1, Last).Where(id => !taken.Contains(id)))
         {
@@ -32,7 +32,7 @@ static class HostIdChoice
                 unused.Add(id);
             }
         }
-        var free = unused.OrderBy(id => id != NumberAtEnd(name)).FirstOrDefault(id => ground.TryLockHostId(id));
+        var free = unused.OrderBy(id => id != NumberAtEnd(name)).FirstOrDefault(id => controlArea.TryLockHostId(id));
         return free > 0 ? free : throw Refusal.Conflict(
             $"all {Last} host ids of this pool have been assigned. 'spm host forget' releases the id of a host that was removed.");
     }

@@ -3,13 +3,13 @@ using System.Buffers;
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>The host records on the LUN. Each host writes its own and reads all.</summary>
-sealed class HostRecordStore(IControlArea ground)
+sealed class HostRecordStore(IControlArea controlArea)
 {
     readonly Lock gate = new();
 
     /// <summary>Caches both regions and their parsed records, so that unchanged sectors are not parsed again.</summary>
-    readonly byte[] lastFirst = new byte[ground.Layout.HostRecordBytes];
-    readonly byte[] lastSecond = new byte[ground.Layout.HostRecordBytes];
+    readonly byte[] lastFirst = new byte[controlArea.Layout.HostRecordBytes];
+    readonly byte[] lastSecond = new byte[controlArea.Layout.HostRecordBytes];
     readonly HostRecordPair?[] lastPairs = new HostRecordPair?[SpmLayout.Hosts];
     HostRecordPair[] lastAnswer = [];
 
@@ -22,18 +22,18 @@ sealed class HostRecordStore(IControlArea ground)
         {
             throw Refusal.Invalid($"this host cannot write its host record to the LUN: {problem}.");
         }
-        var sector = new byte[ground.Layout.SectorSize];
+        var sector = new byte[controlArea.Layout.SectorSize];
         record.Format(sector);
-        await ground.Spm.WriteAsync(ground.Layout.HostRecordOffsetBytes(hostId, pair.NextCopy), sector);
+        await controlArea.Spm.WriteAsync(controlArea.Layout.HostRecordOffsetBytes(hostId, pair.NextCopy), sector);
     }
 
     public async Task<HostRecordPair> ReadAsync(int hostId)
     {
-        var first = new byte[ground.Layout.SectorSize];
-        var second = new byte[ground.Layout.SectorSize];
-        await ground.Spm.ReadAsync(ground.Layout.HostRecordOffsetBytes(hostId, 0), first);
-        await ground.Spm.ReadAsync(ground.Layout.HostRecordOffsetBytes(hostId, 1), second);
-        return HostRecordPair.Read(first, second, ground.Superblock.Pool, hostId);
+        var first = new byte[controlArea.Layout.SectorSize];
+        var second = new byte[controlArea.Layout.SectorSize];
+        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordOffsetBytes(hostId, 0), first);
+        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordOffsetBytes(hostId, 1), second);
+        return HostRecordPair.Read(first, second, controlArea.Superblock.Pool, hostId);
     }
 
     /// <summary>Reads the records of all host ids. Host h is at index h − 1.</summary>
@@ -43,11 +43,11 @@ sealed class HostRecordStore(IControlArea ground)
     public async Task<HostRecordPair[]> ReadUpToAsync(int highestHost)
     {
         // This runs frequently, so use a pooled buffer instead of allocating 256 KiB each time.
-        var bytes = highestHost * ground.Layout.SectorSize;
+        var bytes = highestHost * controlArea.Layout.SectorSize;
         var buffer = ArrayPool<byte>.Shared.Rent(2 * bytes);
         var (first, second) = (buffer.AsMemory(0, bytes), buffer.AsMemory(bytes, bytes));
-        await ground.Spm.ReadAsync(ground.Layout.HostRecordsFirst.OffsetBytes, first);
-        await ground.Spm.ReadAsync(ground.Layout.HostRecordsSecond.OffsetBytes, second);
+        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordsFirst.OffsetBytes, first);
+        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordsSecond.OffsetBytes, second);
         var pairs = Parse(first.Span, second.Span);
         // Return the buffer only on success: after a timeout, the device may still write to it.
         ArrayPool<byte>.Shared.Return(buffer);
@@ -58,7 +58,7 @@ sealed class HostRecordStore(IControlArea ground)
     {
         lock (gate)
         {
-            var (size, changed) = (ground.Layout.SectorSize, false);
+            var (size, changed) = (controlArea.Layout.SectorSize, false);
             for (var i = 0; i < SpmLayout.Hosts; i++)
             {
                 var (at, isRead) = (i * size, (i + 1) * size <= first.Length);
@@ -68,7 +68,7 @@ sealed class HostRecordStore(IControlArea ground)
                 }
                 if (lastPairs[i] is null)
                 {
-                    lastPairs[i] = HostRecordPair.Read(lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), ground.Superblock.Pool, i + 1);
+                    lastPairs[i] = HostRecordPair.Read(lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), controlArea.Superblock.Pool, i + 1);
                     changed = true;
                 }
             }

@@ -89,7 +89,7 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
     /// <remarks>R8: the host id is released only after each write has returned; after an I/O error it is left to expire.</remarks>
     async Task EraseAsync(KnownHost host, LeaseKeeper keeper)
     {
-        var (layout, area) = (membership.Ground.Layout, new FencedArea(membership.Ground.Spm, fence));
+        var (layout, area) = (membership.ControlArea.Layout, new FencedArea(membership.ControlArea.Spm, fence));
         try
         {
             // The host may have run, and activated a volume, before its host id was acquired.

@@ -1,9 +1,9 @@
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>Refuses operations that are unsafe while other hosts use the domain.</summary>
-sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
+sealed class HostUse(IHostIds controlArea, Guid domain, TimeProvider bootClock)
 {
-    readonly HostWatch watch = new(ground, bootClock);
+    readonly HostWatch watch = new(controlArea, bootClock);
     IReadOnlyList<HostHolder> dead = [];
 
     /// <param name="wait">Monitor the held host ids until they are proven dead, instead of assuming that they are alive.</param>
@@ -16,7 +16,7 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
         List<HostHolder> unconfirmed = [];
         foreach (var holder in held)
         {
-            if (ground is not IControlArea pool || !await new MemberRecordStore(pool).IsConfirmedDeadAsync(holder))
+            if (controlArea is not IControlArea pool || !await new MemberRecordStore(pool).IsConfirmedDeadAsync(holder))
             {
                 unconfirmed.Add(holder);
             }
@@ -25,13 +25,13 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
         {
             if (await watch.FindLivingAsync(unconfirmed, stop) is { } living)
             {
-                throw Refusal.Conflict($"{ground.Path}: {what}: {living.Name} of domain {domain} is in use, or its state is unknown. Stop that node first.");
+                throw Refusal.Conflict($"{controlArea.Path}: {what}: {living.Name} of domain {domain} is in use, or its state is unknown. Stop that node first.");
             }
         }
         else if (unconfirmed is [var first, ..])
         {
             throw Refusal.Conflict(
-                $"{ground.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait for that command to finish. " +
+                $"{controlArea.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait for that command to finish. " +
                 $"{(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");
         }
         dead = held;
@@ -46,9 +46,9 @@ sealed class HostUse(IHostIds ground, Guid domain, TimeProvider bootClock)
     /// <exception cref="Refusal">A host has joined in the meantime.</exception>
     public async Task RefuseNewcomersAsync(string what, int own)
     {
-        if ((await watch.HeldAsync()).FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsSameLife(now))) is { } newcomer)
+        if ((await watch.HeldAsync()).FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsUnchanged(now))) is { } newcomer)
         {
-            throw Refusal.Conflict($"{ground.Path}: {what}: {newcomer.Name} joined the pool in the meantime. Stop that node first.");
+            throw Refusal.Conflict($"{controlArea.Path}: {what}: {newcomer.Name} joined the pool in the meantime. Stop that node first.");
         }
     }
 }

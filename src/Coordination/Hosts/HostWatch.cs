@@ -3,18 +3,18 @@ using OvirtSpm.Leases.OnDisk;
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>Determines which host ids are held and whether their holders are alive. It only reads, and needs no host id.</summary>
-sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
+sealed class HostWatch(IHostIds controlArea, TimeProvider bootClock)
 {
-    static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns the host ids that are held or damaged, in ascending order.</summary>
-    public Task<IReadOnlyList<HostHolder>> HeldAsync() => HeldAsync(ground);
+    public Task<IReadOnlyList<HostHolder>> HeldAsync() => HeldAsync(controlArea);
 
-    public static async Task<IReadOnlyList<HostHolder>> HeldAsync(IHostIds ground)
+    public static async Task<IReadOnlyList<HostHolder>> HeldAsync(IHostIds controlArea)
     {
-        var size = ground.Ids.SectorSize;
+        var size = controlArea.Ids.SectorSize;
         var sectors = new byte[SpmLayout.Hosts * size];
-        await ground.Ids.ReadAsync(0, sectors);
+        await controlArea.Ids.ReadAsync(0, sectors);
         var held = new List<HostHolder>();
         for (var id = 1; id <= SpmLayout.Hosts; id++)
         {
@@ -35,12 +35,12 @@ sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
     /// </returns>
     public async Task<HostHolder?> FindLivingAsync(IReadOnlyList<HostHolder> held, CancellationToken stop)
     {
-        if (held.FirstOrDefault(holder => !holder.IsBelieved) is { } unknown)
+        if (held.FirstOrDefault(holder => !holder.IsReadable) is { } unknown)
         {
             return unknown;
         }
         // R19: without host records, assume a watchdog timeout of at least 60 s.
-        var records = ground is IControlArea pool ? await new HostRecordStore(pool).ReadAllAsync() : null;
+        var records = controlArea is IControlArea pool ? await new HostRecordStore(pool).ReadAllAsync() : null;
         TimeSpan? Watchdog(HostHolder holder) => records?[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable { Record: var record }
             ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null;
         var watching = held.ToDictionary(holder => holder.HostId);
@@ -51,22 +51,22 @@ sealed class HostWatch(IHostIds ground, TimeProvider bootClock)
             var now = (await HeldAsync()).ToDictionary(holder => holder.HostId);
             foreach (var (id, seen) in watching.ToList())
             {
-                if (!now.TryGetValue(id, out var holder) || holder is { IsBelieved: true } && holder.Lease!.OwnerGeneration != seen.Lease!.OwnerGeneration)
+                if (!now.TryGetValue(id, out var holder) || holder is { IsReadable: true } && holder.Lease!.OwnerGeneration != seen.Lease!.OwnerGeneration)
                 {
                     watching.Remove(id); // That generation has ended. A new generation is not monitored.
                 }
-                else if (!holder.IsBelieved || holder.Lease!.Timestamp != seen.Lease!.Timestamp)
+                else if (!holder.IsReadable || holder.Lease!.Timestamp != seen.Lease!.Timestamp)
                 {
                     return holder;
                 }
-                else if (asked > ground.Timing.DeadAfter(TimeSpan.FromSeconds(seen.Lease!.IoTimeoutSeconds), Watchdog(seen)))
+                else if (asked > controlArea.Timing.DeadAfter(TimeSpan.FromSeconds(seen.Lease!.IoTimeoutSeconds), Watchdog(seen)))
                 {
                     watching.Remove(id);
                 }
             }
             if (watching.Count > 0)
             {
-                await Task.Delay(Look, bootClock, stop);
+                await Task.Delay(PollInterval, bootClock, stop);
             }
         }
         return null;

@@ -34,8 +34,8 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
     public static async Task<IReadOnlyList<KnownHost>> FindAsync(Membership membership, string host, bool orUnused = false)
     {
         // Until it has joined, a node has read nothing about the pool's hosts.
-        var hasLooked = membership.Keeper?.Hosts.HighestUsed > 0;
-        Refusal Unknown(string why) => hasLooked
+        var hasReadHosts = membership.Keeper?.Hosts.HighestUsed > 0;
+        Refusal Unknown(string why) => hasReadHosts
             ? Refusal.NotFound($"{why}. 'spm host list' shows the hosts.")
             : Refusal.Unavailable("this node is starting and has not read the pool's host list yet. Try again in a moment.");
         if (int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
@@ -51,8 +51,8 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
     static async Task<KnownHost> OfAsync(Membership membership, HostView view) =>
         new(view.Id, view, membership.RecordOf(view.Id, view.Generation) ?? await membership.ReadRecordAsync(view.Id));
 
-    public override string ToString() => Call(Id, Name);
+    public override string ToString() => Label(Id, Name);
 
     /// <summary>Formats a host id for messages, with its name if that is known.</summary>
-    public static string Call(int hostId, string? name) => name is null ? $"host id {hostId}" : $"'{name}' (host id {hostId})";
+    public static string Label(int hostId, string? name) => name is null ? $"host id {hostId}" : $"'{name}' (host id {hostId})";
 }

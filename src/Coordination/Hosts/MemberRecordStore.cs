@@ -1,12 +1,12 @@
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>The member records on the LUN. Each host writes its own while it holds its host id, and reads all.</summary>
-sealed class MemberRecordStore(IControlArea ground)
+sealed class MemberRecordStore(IControlArea controlArea)
 {
     ILeaseArea? area;
 
     /// <summary>Polls and lookups of unknown keys read through a separate handle, so that they cannot delay a lease renewal.</summary>
-    ILeaseArea Area => area ??= ground.Aside(SpmLayout.MemberRecords);
+    ILeaseArea Area => area ??= controlArea.Aside(SpmLayout.MemberRecords);
 
     /// <param name="record">Builds the record for a given sequence number.</param>
     /// <exception cref="Refusal">A value does not fit.</exception>
@@ -18,9 +18,9 @@ sealed class MemberRecordStore(IControlArea ground)
         {
             throw Refusal.Invalid($"this host cannot publish its messaging address on the LUN: {problem}.");
         }
-        var sector = new byte[ground.Layout.SectorSize];
+        var sector = new byte[controlArea.Layout.SectorSize];
         next.Format(sector);
-        await ground.Spm.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
+        await controlArea.Spm.WriteAsync(controlArea.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
     }
 
     /// <summary>Revokes a dead host's key. No host accepts it until that host rejoins and writes a new record.</summary>
@@ -29,32 +29,32 @@ sealed class MemberRecordStore(IControlArea ground)
     {
         var copies = await ReadAsync(host);
         // A host may die before it has written a record for its generation, and the first release writes none.
-        var last = copies.Newest ?? new MemberRecord(ground.Superblock.Pool, host, 0, 0, Guid.Empty, new string('0', 64), "", 0);
+        var last = copies.Newest ?? new MemberRecord(controlArea.Superblock.Pool, host, 0, 0, Guid.Empty, new string('0', 64), "", 0);
         if (generation == 0 || last.Generation > generation || last.Generation == generation && last.IsClosed)
         {
             return;
         }
-        var sector = new byte[ground.Layout.SectorSize];
+        var sector = new byte[controlArea.Layout.SectorSize];
         (last with { Generation = generation, Sequence = copies.NextSequence, IsClosed = true }).Format(sector);
-        await fenced.WriteAsync(ground.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
+        await fenced.WriteAsync(controlArea.Layout.MemberRecordOffsetBytes(host, copies.NextCopy), sector);
     }
 
     /// <summary>R11: true if an operator has confirmed that this generation's machine is off, so none of its writes is in flight.</summary>
-    public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsBelieved && SpmLayout.IsHost(holder.HostId)
+    public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsReadable && SpmLayout.IsHost(holder.HostId)
         && await ReadAsync(holder.HostId) is { Newest: { IsClosed: true } closed } && closed.Generation == holder.Lease!.OwnerGeneration;
 
     async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
     {
-        var (first, second) = (new byte[ground.Layout.SectorSize], new byte[ground.Layout.SectorSize]);
-        await ground.Spm.ReadAsync(ground.Layout.MemberRecordOffsetBytes(host, 0), first);
-        await ground.Spm.ReadAsync(ground.Layout.MemberRecordOffsetBytes(host, 1), second);
+        var (first, second) = (new byte[controlArea.Layout.SectorSize], new byte[controlArea.Layout.SectorSize]);
+        await controlArea.Spm.ReadAsync(controlArea.Layout.MemberRecordOffsetBytes(host, 0), first);
+        await controlArea.Spm.ReadAsync(controlArea.Layout.MemberRecordOffsetBytes(host, 1), second);
         return Parse(first, second, host);
     }
 
     /// <returns>The records of host ids 1 to <paramref name="highestHost"/>. Host h is at index h − 1.</returns>
     public async Task<RecordCopies<MemberRecord>[]> ReadUpToAsync(int highestHost)
     {
-        var size = ground.Layout.SectorSize;
+        var size = controlArea.Layout.SectorSize;
         var (first, second) = (new byte[highestHost * size], new byte[highestHost * size]);
         await Area.ReadAsync(0, first);
         await Area.ReadAsync(SpmLayout.MemberRecords.SizeBytes / 2, second);
@@ -63,8 +63,8 @@ sealed class MemberRecordStore(IControlArea ground)
 
     RecordCopies<MemberRecord> Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int host)
     {
-        MemberRecord.TryParse(first, ground.Superblock.Pool, host, out var one);
-        MemberRecord.TryParse(second, ground.Superblock.Pool, host, out var other);
+        MemberRecord.TryParse(first, controlArea.Superblock.Pool, host, out var one);
+        MemberRecord.TryParse(second, controlArea.Superblock.Pool, host, out var other);
         return new RecordCopies<MemberRecord>(one, other);
     }
 }

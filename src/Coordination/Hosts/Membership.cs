@@ -6,21 +6,21 @@ namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>This process's host id: acquires and releases it, owns its renewal loop, and publishes its records on the LUN.</summary>
 sealed class Membership(
-    IControlArea ground, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null,
+    IControlArea controlArea, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null,
     DeadlineEnforcer? guard = null)
 {
-    readonly HostRecordStore records = new(ground);
-    readonly MemberRecordStore members = new(ground);
+    readonly HostRecordStore records = new(controlArea);
+    readonly MemberRecordStore members = new(controlArea);
     volatile HostRecordPair[] known = [];
     readonly SemaphoreSlim publishing = new(1);
     readonly ConcurrentDictionary<(ILeaseArea Area, long OffsetBytes, string Name), ResourceLease> leases = [];
-    HostPreferences wishes;
+    HostPreferences preferences;
     bool locked, hasRecord;
     volatile bool isLeaving;
 
     public HostIdentity Identity => identity;
 
-    public IControlArea Ground => ground;
+    public IControlArea ControlArea => controlArea;
 
     /// <summary>Enforces the deadline on an SPM term that does not end by itself.</summary>
     public DeadlineEnforcer Guard { get; } = guard ?? new DeadlineEnforcer(timing.Expiry, observer);
@@ -38,7 +38,7 @@ sealed class Membership(
     public OpenTerms Terms => field ??= new OpenTerms(this);
 
     /// <summary>This host's SPM preference and maintenance state.</summary>
-    public HostPreferences Wishes => wishes;
+    public HostPreferences Preferences => preferences;
 
     public bool IsValid => Keeper is { } keeper && keeper.Deadline.Holds();
 
@@ -61,20 +61,20 @@ sealed class Membership(
         await RefuseOtherTimingAsync();
         await RefreshRecordsAsync();
         await RefuseSecondNameAsync();
-        var ownership = new HostIdOwnership(ground, identity);
+        var ownership = new HostIdOwnership(controlArea, identity);
         // Offline commands share their host ids among all machines.
         await (identity.HostId is >= OfflineHostIds.First and <= OfflineHostIds.Last ? Task.CompletedTask
             : ownership.RequireAvailableAsync(isRejoin: hasRecord));
         // R8: reuse the keeper across rejoins, because it tracks the in-flight writes of earlier generations.
         Keeper ??= new LeaseKeeper(
-            ground.Ids, ground.Geometry, ground.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice, WatchdogTimeoutOf, Guard)
+            controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice, WatchdogTimeoutOf, Guard)
         {
-            Objection = Guard.Objection,
+            RenewalVeto = Guard.Objection,
             // R30: require the same boot. After a reboot, the sector could belong to the machine that this one was cloned from.
-            IsFormerLife = generation => RecordOf(identity.HostId, generation) is { } life && (life.MachineId, life.BootId) == (identity.MachineId, identity.BootId),
+            IsOwnGeneration = generation => RecordOf(identity.HostId, generation) is { } previous && (previous.MachineId, previous.BootId) == (identity.MachineId, identity.BootId),
         };
         isLeaving = false;
-        SpmLease ??= LeaseAt(ground.Leases, ground.SpmLeaseOffset, IControlArea.SpmResource);
+        SpmLease ??= LeaseAt(controlArea.Leases, controlArea.SpmLeaseOffset, IControlArea.SpmResource);
         await AwaitFormerWritesAsync(stop);
         switch (await Keeper.JoinAsync(stop))
         {
@@ -91,8 +91,8 @@ sealed class Membership(
         }
         try
         {
-            RememberWishes();
-            await PublishAsync(wishes);
+            RestorePreferences();
+            await PublishAsync(preferences);
             hasRecord = true;
             // Check again: if two nodes with the same name join concurrently, the second to publish finds the first.
             await RefuseSecondNameAsync();
@@ -111,7 +111,7 @@ sealed class Membership(
     /// that version, because other hosts may have seen it as free.
     /// </remarks>
     public ResourceLease LeaseAt(ILeaseArea area, long offsetBytes, string name) => leases.GetOrAdd(
-        (area, offsetBytes, name), at => new(at.Area, at.OffsetBytes, ground.Geometry, ground.Lockspace, at.Name, Keeper!, bootClock, choice));
+        (area, offsetBytes, name), at => new(at.Area, at.OffsetBytes, controlArea.Geometry, controlArea.Lockspace, at.Name, Keeper!, bootClock, choice));
 
     /// <summary>
     /// R8: releases the host id after every write issued under it has completed. The caller must have closed the volumes.
@@ -124,7 +124,7 @@ sealed class Membership(
             isLeaving = true;
             await publishing.WaitAsync();
             publishing.Release();
-            await ground.WhenAllWritesReturnedAsync();
+            await controlArea.WhenAllWritesReturnedAsync();
             await keeper.LeaveAsync();
         }
     }
@@ -138,7 +138,7 @@ sealed class Membership(
     {
         if (Keeper is { } keeper)
         {
-            var returned = ground.WhenControlWritesReturnedAsync();
+            var returned = controlArea.WhenControlWritesReturnedAsync();
             await Task.WhenAny(returned, Task.Delay(timing.IoTimeout, bootClock));
             if (returned.IsCompleted)
             {
@@ -148,7 +148,7 @@ sealed class Membership(
     }
 
     /// <summary>Changes this host's preferences, and persists them in its host record.</summary>
-    public async Task WishAsync(HostPreferences wanted)
+    public async Task SetPreferencesAsync(HostPreferences wanted)
     {
         if (!IsValid || isLeaving)
         {
@@ -181,15 +181,15 @@ sealed class Membership(
     {
         // Concurrent updates would choose the same copy, and a torn write could then leave no valid one.
         await publishing.WaitAsync();
-        var before = wishes;
+        var before = preferences;
         try
         {
-            wishes = wanted;
+            preferences = wanted;
             await records.PublishAsync(Describe, identity.HostId);
         }
         catch
         {
-            wishes = before;
+            preferences = before;
             throw;
         }
         finally
@@ -225,16 +225,16 @@ sealed class Membership(
     /// </summary>
     public bool TryLockSector()
     {
-        return locked = locked || ground.TryLockHostId(identity.HostId);
+        return locked = locked || controlArea.TryLockHostId(identity.HostId);
     }
 
     /// <summary>R7: locks another host id against nodes on this machine. It has no effect on other machines.</summary>
     /// <returns>False when a process of this machine has it.</returns>
-    public bool TryLockOther(int hostId) => ground.TryLockHostId(hostId);
+    public bool TryLockOther(int hostId) => controlArea.TryLockHostId(hostId);
 
     /// <summary>A keeper that can acquire another host id, under a lease name that no other attempt has (R30).</summary>
     public LeaseKeeper KeeperOfOther(int hostId, string name) => new(
-        ground.Ids, ground.Geometry, ground.Lockspace, hostId,
+        controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, hostId,
         (identity with { Name = name, MachineId = RandomIdentity.Guid(choice) }).LeaseName, timing, bootClock, choice, WatchdogTimeoutOf);
 
     /// <summary>True if the cached records show that 'spm host forget' has made this host id available again.</summary>
@@ -245,14 +245,14 @@ sealed class Membership(
     public bool HasSeenWrite(HostRecord host) =>
         Keeper?.Hosts is { } table && (table.HasChanged(host.Host) || table.Find(host.Host)?.Generation < host.Generation);
 
-    public void UnlockOther(int hostId) => ground.UnlockHostId(hostId);
+    public void UnlockOther(int hostId) => controlArea.UnlockHostId(hostId);
 
     /// <summary>Releases the lock of R7 when the host id is not acquired after all.</summary>
     public void UnlockSector()
     {
         if (locked)
         {
-            ground.UnlockHostId(identity.HostId);
+            controlArea.UnlockHostId(identity.HostId);
             locked = false;
         }
     }
@@ -263,10 +263,10 @@ sealed class Membership(
     /// <remarks>
     /// The id must not be reacquired then: a new generation would free the old one's leases while those processes still use them.
     /// </remarks>
-    public bool HasHeirs() => !ground.HasNoHeirs(identity.HostId);
+    public bool HasHeirs() => !controlArea.HasNoHeirs(identity.HostId);
 
     /// <inheritdoc cref="IControlArea.HeirsOf"/>
-    public ByteRange HeirsRange => ground.HeirsOf(identity.HostId);
+    public ByteRange HeirsRange => controlArea.HeirsOf(identity.HostId);
 
     /// <summary>True if the host id is held under another lease name.</summary>
     public async Task<bool> IsHeldByOtherAsync() =>
@@ -276,7 +276,7 @@ sealed class Membership(
     /// <remarks>
     /// An ovirt-spm node writes its record after joining. Until then, or if it died while joining, its lease name identifies it.
     /// </remarks>
-    public IReadOnlyList<int> Strangers()
+    public IReadOnlyList<int> ForeignHosts()
     {
         // Allocate lazily: this runs at every poll of the lease, and the result is almost always empty.
         List<int>? strangers = null;
@@ -294,16 +294,16 @@ sealed class Membership(
     /// <summary>
     /// R23: the host ids that are held without an ovirt-spm record. For commands, which do not run long enough to observe renewals.
     /// </summary>
-    /// <remarks>As <see cref="Strangers"/>.</remarks>
-    public async Task<IReadOnlyList<HostHolder>> StrangersOnDiskAsync()
+    /// <remarks>As <see cref="ForeignHosts"/>.</remarks>
+    public async Task<IReadOnlyList<HostHolder>> ForeignHostsOnDiskAsync()
     {
-        var held = await new HostWatch(ground, bootClock).HeldAsync();
+        var held = await new HostWatch(controlArea, bootClock).HeldAsync();
         // Read the records after the host ids. Otherwise a host that has just rejoined would appear to have no record.
         await RefreshRecordsAsync();
         return
         [
             .. held.Where(holder =>
-                holder.IsBelieved && holder.HostId != identity.HostId && RecordOf(holder.HostId, holder.Lease!.OwnerGeneration) is null
+                holder.IsReadable && holder.HostId != identity.HostId && RecordOf(holder.HostId, holder.Lease!.OwnerGeneration) is null
                 && !HostIdentity.IsLeaseName(holder.Lease!.Resource.ToString())),
         ];
     }
@@ -315,7 +315,7 @@ sealed class Membership(
     /// </remarks>
     async Task AwaitFormerWritesAsync(CancellationToken stop)
     {
-        var returned = ground.WhenControlWritesReturnedAsync();
+        var returned = controlArea.WhenControlWritesReturnedAsync();
         if (!returned.IsCompleted)
         {
             await Task.WhenAny(returned, Pause.ForAsync(timing.IoTimeout, bootClock, stop));
@@ -332,10 +332,10 @@ sealed class Membership(
     /// <summary>R19: refuses to join if the pool's timeouts have changed since this process read them.</summary>
     async Task RefuseOtherTimingAsync()
     {
-        if (await ground.ReadTimingAsync() is { } now && now != ground.Timing)
+        if (await controlArea.ReadTimingAsync() is { } now && now != controlArea.Timing)
         {
             throw Refusal.Conflict(
-                $"the pool's timeouts were changed to {now.IoTimeout.TotalSeconds:0} s and {now.WatchdogTimeout.TotalSeconds:0} s (io, watchdog); this node uses {ground.Timing.IoTimeout.TotalSeconds:0} s and {ground.Timing.WatchdogTimeout.TotalSeconds:0} s. Restart it and every other node of the pool.");
+                $"the pool's timeouts were changed to {now.IoTimeout.TotalSeconds:0} s and {now.WatchdogTimeout.TotalSeconds:0} s (io, watchdog); this node uses {controlArea.Timing.IoTimeout.TotalSeconds:0} s and {controlArea.Timing.WatchdogTimeout.TotalSeconds:0} s. Restart it and every other node of the pool.");
         }
     }
 
@@ -356,33 +356,33 @@ sealed class Membership(
         await LeaseOfAsync(record.Host) is { Timestamp: not 0 } lease && lease.OwnerGeneration == record.Generation;
 
     /// <summary>True if the host id has not been renewed, released or reacquired since it was observed.</summary>
-    public async Task<bool> IsStillAsync(HostView seen) =>
+    public async Task<bool> IsUnchangedAsync(HostView seen) =>
         await LeaseOfAsync(seen.Id) is { } now && (now.OwnerGeneration, now.Timestamp) == (seen.Generation, seen.Timestamp);
 
     /// <summary>Reads a host id's sector; returns null if it is damaged.</summary>
     async Task<LeaderRecord?> LeaseOfAsync(int hostId)
     {
-        var sector = new byte[ground.SectorSize];
-        await ground.Ids.ReadAsync(SectorOffset(hostId), sector);
+        var sector = new byte[controlArea.SectorSize];
+        await controlArea.Ids.ReadAsync(SectorOffset(hostId), sector);
         return LeaderRecord.TryParse(LeaderKind.HostId, sector, out var lease) == RecordError.None ? lease : null;
     }
 
-    long SectorOffset(int hostId) => (long)(hostId - 1) * ground.SectorSize;
+    long SectorOffset(int hostId) => (long)(hostId - 1) * controlArea.SectorSize;
 
     /// <summary>R19: the watchdog timeout from that generation's record. Null makes the keeper assume at least 60 s.</summary>
     TimeSpan? WatchdogTimeoutOf(int hostId, ulong generation) =>
         RecordOf(hostId, generation) is { } record ? TimeSpan.FromSeconds(record.WatchdogTimeoutSeconds) : null;
 
     /// <summary>Restores the preferences from this host id's last record, if this machine wrote it.</summary>
-    void RememberWishes()
+    void RestorePreferences()
     {
         if (known[identity.HostId - 1].Newest is { } last && last.MachineId == identity.MachineId)
         {
-            wishes = new HostPreferences(last.Preference, last.Maintenance);
+            preferences = new HostPreferences(last.Preference, last.Maintenance);
         }
     }
 
     HostRecord Describe(ulong sequence) => new(
-        ground.Superblock.Pool, identity.HostId, Generation, sequence, identity.MachineId, identity.BootId, identity.Name, identity.Url, identity.Build,
-        Guard.Kind, (int)timing.WatchdogTimeout.TotalSeconds, (int)timing.IoTimeout.TotalSeconds, wishes.Preference, wishes.Maintenance);
+        controlArea.Superblock.Pool, identity.HostId, Generation, sequence, identity.MachineId, identity.BootId, identity.Name, identity.Url, identity.Build,
+        Guard.Kind, (int)timing.WatchdogTimeout.TotalSeconds, (int)timing.IoTimeout.TotalSeconds, preferences.Preference, preferences.Maintenance);
 }

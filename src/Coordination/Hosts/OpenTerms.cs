@@ -9,7 +9,7 @@ sealed class OpenTerms(Membership membership)
 {
     TermRecord? announced;
 
-    IControlArea Ground => membership.Ground;
+    IControlArea ControlArea => membership.ControlArea;
 
     /// <summary>The term sector as this host last wrote it.</summary>
     public TermRecord? Announced => announced;
@@ -20,9 +20,9 @@ sealed class OpenTerms(Membership membership)
     /// <exception cref="IOException">The storage failed.</exception>
     public async Task<(RecordError Error, TermRecord? Record)> ReadAsync()
     {
-        var sector = new byte[Ground.SectorSize];
-        await Ground.Spm.ReadAsync(SpmLayout.TermOffsetBytes, sector);
-        return (TermRecord.TryParse(sector, Ground.Superblock.Pool, out var record), record);
+        var sector = new byte[ControlArea.SectorSize];
+        await ControlArea.Spm.ReadAsync(SpmLayout.TermOffsetBytes, sector);
+        return (TermRecord.TryParse(sector, ControlArea.Superblock.Pool, out var record), record);
     }
 
     /// <summary>
@@ -32,7 +32,7 @@ sealed class OpenTerms(Membership membership)
     public async Task AnnounceAsync(PoolFence fence)
     {
         var (error, last) = await ReadAsync();
-        announced = (last ?? new TermRecord(Ground.Superblock.Pool, 0, false)) with { Epoch = fence.Epoch, IsOpen = false };
+        announced = (last ?? new TermRecord(ControlArea.Superblock.Pool, 0, false)) with { Epoch = fence.Epoch, IsOpen = false };
         if (error != RecordError.Empty)
         {
             await WriteAsync(fence, announced);
@@ -49,13 +49,13 @@ sealed class OpenTerms(Membership membership)
         membership.SpmLease!.AllowDeposing();
         fence.Open(async () => (await ReadAsync()).Record?.Epoch == fence.Epoch);
         membership.Keeper!.RenewEverySecond(fence.MayWrite);
-        await WriteAsync(fence, announced = announced!.WithPatience(wasFalselySuspected, now) with { IsOpen = true });
+        await WriteAsync(fence, announced = announced!.WithTimeout(wasFalselySuspected, now) with { IsOpen = true });
     }
 
     /// <param name="tags">The volume group's tags.</param>
     public async ValueTask<DeposedOwner> JudgeAsync(OpenTerm term, IEnumerable<string> tags) =>
         FencedBoot.Covers(tags, membership.RecordOf(term.Host, term.Generation)) ? DeposedOwner.Gone
-            : await membership.SpmLease!.JudgeDeposedAsync(term.Host, term.Generation, term.Epoch);
+            : await membership.SpmLease!.CheckDeposedAsync(term.Host, term.Generation, term.Epoch);
 
     /// <summary>The time until a host is proven dead, if it does not renew its host id again.</summary>
     public TimeSpan UntilDead(int host, TimeSpan now) =>
@@ -69,17 +69,17 @@ sealed class OpenTerms(Membership membership)
     {
         var table = membership.Keeper!.Hosts;
         var held = afresh
-            ? (await HostWatch.HeldAsync(Ground)).Select(host => (Id: host.HostId, Generation: host.Lease?.OwnerGeneration ?? 0))
+            ? (await HostWatch.HeldAsync(ControlArea)).Select(host => (Id: host.HostId, Generation: host.Lease?.OwnerGeneration ?? 0))
             : table.Snapshot().Where(host => host.State != HostState.Free).Select(host => (host.Id, host.Generation));
         var others = held.Where(host => host.Id != spm && host.Id != membership.Identity.HostId
             && !(table.Find(host.Id) is { State: HostState.Dead } dead && dead.Generation == host.Generation)).ToList();
-        var members = others is [] ? [] : await new MemberRecordStore(Ground).ReadUpToAsync(Math.Min(others[^1].Id, SpmLayout.Hosts));
+        var members = others is [] ? [] : await new MemberRecordStore(ControlArea).ReadUpToAsync(Math.Min(others[^1].Id, SpmLayout.Hosts));
         foreach (var (id, generation) in others)
         {
             if (id > members.Length || members[id - 1].Newest is not { SparesDeposed: true } member || member.Generation < generation)
             {
                 var record = membership.RecordOf(id, generation);
-                return $"{KnownHost.Call(id, record?.Name)} " + (record is null ? "is still joining, or is another program such as sanlock"
+                return $"{KnownHost.Label(id, record?.Name)} " + (record is null ? "is still joining, or is another program such as sanlock"
                     : record.Url.Length == 0 ? "is an offline command" : "runs an earlier release");
             }
         }
@@ -88,9 +88,9 @@ sealed class OpenTerms(Membership membership)
 
     async Task WriteAsync(PoolFence fence, TermRecord record)
     {
-        var sector = new byte[Ground.SectorSize];
+        var sector = new byte[ControlArea.SectorSize];
         record.Format(sector);
-        await (fence.Issue(() => Ground.Spm.WriteAsync(SpmLayout.TermOffsetBytes, sector))
+        await (fence.Issue(() => ControlArea.Spm.WriteAsync(SpmLayout.TermOffsetBytes, sector))
             ?? throw new IOException("the lease's deadline passed before the term sector was written"));
     }
 }

@@ -13,7 +13,7 @@ public sealed class PoolFence(
     ulong epoch, Func<TimeSpan, bool> deadlineHolds, TimeSpan margin, TimeProvider clock, Func<ValueTask<ConfirmOutcome>>? confirm = null) : IWriteGuard
 {
     readonly Lock issuing = new();
-    readonly Dictionary<long, long> inside = [];
+    readonly Dictionary<long, long> stepStarts = [];
     Func<ValueTask<bool>>? isNewest;
     long entries;
     volatile string? closedBecause;
@@ -124,30 +124,30 @@ public sealed class PoolFence(
     /// <summary>Starts timing one step of the pool's writer. Dispose the result when the step completes.</summary>
     public Entry Enter()
     {
-        lock (inside)
+        lock (stepStarts)
         {
-            inside.Add(++entries, clock.GetTimestamp());
+            stepStarts.Add(++entries, clock.GetTimestamp());
             return new Entry(this, entries);
         }
     }
 
     /// <summary>R27: the age of the oldest unfinished step, or zero if there is none.</summary>
-    public TimeSpan InsideFor
+    public TimeSpan OldestStepAge
     {
         get
         {
-            lock (inside)
+            lock (stepStarts)
             {
-                return inside.Count == 0 ? TimeSpan.Zero : clock.GetElapsedTime(inside.Values.Min());
+                return stepStarts.Count == 0 ? TimeSpan.Zero : clock.GetElapsedTime(stepStarts.Values.Min());
             }
         }
     }
 
     void Leave(long entry)
     {
-        lock (inside)
+        lock (stepStarts)
         {
-            inside.Remove(entry);
+            stepStarts.Remove(entry);
         }
     }
 

@@ -3,9 +3,9 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <summary>R41: refuses changes that a node of an earlier release would mishandle.</summary>
 static class ReleaseGate
 {
-    const int Looks = 25;
+    const int MaxPolls = 25;
 
-    static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(200);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Requires every host's support, including that of stopped hosts, which may come back.</summary>
     /// <param name="what">The start of the error message, such as "the rules were not changed".</param>
@@ -16,12 +16,12 @@ static class ReleaseGate
     public static async Task RequireAsync(IControlArea area, string what, TimeProvider? clock = null)
     {
         var hosts = await UnannouncedAsync(area);
-        for (var look = 0; clock is not null && look < Looks && await AreJoiningAsync(area, hosts); look++)
+        for (var poll = 0; clock is not null && poll < MaxPolls && await AreJoiningAsync(area, hosts); poll++)
         {
-            await Task.Delay(LookPause, clock);
+            await Task.Delay(PollInterval, clock);
             hosts = await UnannouncedAsync(area);
         }
-        var earlier = hosts.ConvertAll(one => KnownHost.Call(one.Host.Host, one.Host.Name));
+        var earlier = hosts.ConvertAll(one => KnownHost.Label(one.Host.Host, one.Host.Name));
         if (earlier.Count > 0)
         {
             throw Refusal.Conflict($"{what}: the node on {string.Join(" and on ", earlier)} is of an earlier release, or has not finished "

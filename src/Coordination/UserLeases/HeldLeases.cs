@@ -5,12 +5,12 @@ namespace OvirtSpm.Coordination.UserLeases;
 /// <summary>Reads the host id leases and the SPM lease from the storage.</summary>
 static class HeldLeases
 {
-    public static async Task<HeldLeasesReply> ReadAsync(IControlArea ground)
+    public static async Task<HeldLeasesReply> ReadAsync(IControlArea controlArea)
     {
-        var hosts = await LeaseDump.HostsAsync(ground.Ids, ground.Geometry);
-        var spm = await LeaseDump.ResourceAsync(ground.Leases, ground.SpmLeaseOffset, ground.Geometry);
+        var hosts = await LeaseDump.HostsAsync(controlArea.Ids, controlArea.Geometry);
+        var spm = await LeaseDump.ResourceAsync(controlArea.Leases, controlArea.SpmLeaseOffset, controlArea.Geometry);
         return new HeldLeasesReply(
-            ground.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
+            controlArea.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
             IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion,
             spm.Leader?.Timestamp);
     }

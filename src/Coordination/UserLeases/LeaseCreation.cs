@@ -7,31 +7,31 @@ namespace OvirtSpm.Coordination.UserLeases;
 /// As in oVirt, the index record is marked as updating, the lease is written, and the mark is cleared. A crash in between leaves a lease
 /// that cannot be looked up until the index is rebuilt from the leases themselves.
 /// </remarks>
-sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wallClock)
+sealed class LeaseCreation(IControlArea controlArea, PoolFence fence, TimeProvider wallClock)
 {
-    readonly FencedArea area = new(ground.ExternalLeases, fence);
+    readonly FencedArea area = new(controlArea.ExternalLeases, fence);
 
     /// <summary>Serializes changes: records share sectors, so concurrent writes could lose an update.</summary>
-    readonly SemaphoreSlim one = new(1);
+    readonly SemaphoreSlim mutex = new(1);
 
     /// <summary>The request id that created each lease in this term, by lease name.</summary>
-    readonly Dictionary<string, string> made = [];
+    readonly Dictionary<string, string> createdBy = [];
 
     /// <param name="request">R24: the request id. A repeated request returns the lease that it created.</param>
     /// <exception cref="Refusal">The name is taken or invalid, there is no free slot, or the index is unusable.</exception>
     public async Task<LeaseReply> CreateAsync(string name, string? request = null)
     {
         UserLeaseName.Checked(name);
-        return await AloneAsync(async () =>
+        return await SerializedAsync(async () =>
         {
-            if (request is not null && made.GetValueOrDefault(name) == request)
+            if (request is not null && createdBy.GetValueOrDefault(name) == request)
             {
-                return (await new LeaseDirectory(ground).ListAsync()).First(lease => lease.Name == name);
+                return (await new LeaseDirectory(controlArea).ListAsync()).First(lease => lease.Name == name);
             }
-            var reply = await MakeAsync(name);
+            var reply = await CreateLeaseAsync(name);
             if (request is not null)
             {
-                made[name] = request;
+                createdBy[name] = request;
             }
             return reply;
         });
@@ -39,11 +39,11 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
 
     /// <summary>Frees an index record whose lease does not exist.</summary>
     /// <returns>False if the record has changed, or a lease now exists at its offset.</returns>
-    public Task<bool> FreeRecordAsync(int number, string name) => AloneAsync(async () =>
+    public Task<bool> FreeRecordAsync(int number, string name) => SerializedAsync(async () =>
     {
-        var index = await new LeaseDirectory(ground).IndexAsync();
+        var index = await new LeaseDirectory(controlArea).IndexAsync();
         if (index[number].Record?.Name != name
-            || (await LeaseLook.AtAsync(ground, ground.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number))).Fact != LeaseFact.None)
+            || (await LeaseProbe.AtAsync(controlArea, controlArea.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number))).Fact != LeaseFact.None)
         {
             return false;
         }
@@ -55,11 +55,11 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
     /// <exception cref="Refusal">
     /// Two leases have the same name, or a damaged lease has no index record, so that its area would be reallocated.
     /// </exception>
-    public Task<RebuildLeasesReply> RebuildAsync() => AloneAsync(IndexAnewAsync);
+    public Task<RebuildLeasesReply> RebuildAsync() => SerializedAsync(RebuildIndexAsync);
 
-    async Task<T> AloneAsync<T>(Func<Task<T>> change)
+    async Task<T> SerializedAsync<T>(Func<Task<T>> change)
     {
-        await one.WaitAsync();
+        await mutex.WaitAsync();
         try
         {
             var result = await change();
@@ -70,47 +70,47 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         }
         finally
         {
-            one.Release();
+            mutex.Release();
         }
     }
 
-    async Task<LeaseReply> MakeAsync(string name)
+    async Task<LeaseReply> CreateLeaseAsync(string name)
     {
-        var index = await LeaseIndexStore.ReadAsync(ground);
+        var index = await LeaseIndexStore.ReadAsync(controlArea);
         if (index.Error == XleasesError.Empty)
         {
             // The domain was created without an index, so building one loses nothing.
-            await IndexAnewAsync();
+            await RebuildIndexAsync();
         }
-        index = await new LeaseDirectory(ground).IndexAsync();
+        index = await new LeaseDirectory(controlArea).IndexAsync();
         if (index.Find(name) is { } there)
         {
             LeaseDirectory.Find(index, name);
             throw Refusal.Conflict(
                 $"lease '{name}' already exists, at byte {XleasesLayout.LeaseOffsetBytes(there)} of the volume 'xleases'.");
         }
-        var capacity = XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes);
+        var capacity = XleasesLayout.Capacity(controlArea.ExternalLeases.SizeBytes);
         var number = index.FindFree(capacity)
             ?? throw Refusal.NoSpace($"the volume 'xleases' has room for {capacity} leases, and all are in use.");
         await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number) with { IsUpdating = true });
         var offset = XleasesLayout.LeaseOffsetBytes(number);
-        await ResourceFormat.InitialiseAsync(area, offset, ground.Geometry, ground.Lockspace, name);
+        await ResourceFormat.InitialiseAsync(area, offset, controlArea.Geometry, controlArea.Lockspace, name);
         await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number));
         return new LeaseReply(name, offset, "free", OwnerId: null, Generation: null, OwnerName: null, Version: 0, Problem: null);
     }
 
-    async Task<RebuildLeasesReply> IndexAnewAsync()
+    async Task<RebuildLeasesReply> RebuildIndexAsync()
     {
-        var old = await LeaseIndexStore.ReadAsync(ground);
-        var sector = new byte[ground.SectorSize];
+        var old = await LeaseIndexStore.ReadAsync(controlArea);
+        var sector = new byte[controlArea.SectorSize];
         var records = new SortedDictionary<int, XleasesRecord>();
         var unnamed = new List<string>();
-        for (var number = 0; number < XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes); number++)
+        for (var number = 0; number < XleasesLayout.Capacity(controlArea.ExternalLeases.SizeBytes); number++)
         {
             var offset = XleasesLayout.LeaseOffsetBytes(number);
-            await ground.ExternalLeases.ReadAsync(offset, sector);
+            await controlArea.ExternalLeases.ReadAsync(offset, sector);
             var error = LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader);
-            if (error is RecordError.WrongMagic or RecordError.Cleared || (error == RecordError.None && !leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace))))
+            if (error is RecordError.WrongMagic or RecordError.Cleared || (error == RecordError.None && !leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace))))
             {
                 continue;
             }
@@ -118,7 +118,7 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
             {
                 records.Add(number, old[number].Record switch
                 {
-                    { IsFree: false } known when known == XleasesRecord.Keeping(number) => known,
+                    { IsFree: false } known when known == XleasesRecord.Placeholder(number) => known,
                     { IsFree: false } known => XleasesRecord.Of(known.Name, number),
                     _ => throw Refusal.Damaged(
                         $"the index was not changed: the lease at byte {offset} of the volume 'xleases' is damaged: {error.Explain()}."),
@@ -130,12 +130,12 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
             {
                 continue;
             }
-            if (XleasesRecord.CanName(name) && leader.Resource.Means(LeaseName.Of(name)))
+            if (XleasesRecord.CanName(name) && leader.Resource.Matches(LeaseName.Of(name)))
             {
                 records.Add(number, XleasesRecord.Of(name, number));
                 continue;
             }
-            records.Add(number, XleasesRecord.Keeping(number));
+            records.Add(number, XleasesRecord.Placeholder(number));
             unnamed.Add(
                 $"the lease '{name}' at {offset} of the volume 'xleases' has a name that the index cannot store; " +
                 "it cannot be looked up by name, and its area stays reserved. Remove it with the program that created it.");
@@ -144,7 +144,7 @@ sealed class LeaseCreation(IControlArea ground, PoolFence fence, TimeProvider wa
         {
             throw Refusal.Damaged($"the index was not changed: two leases are named '{twice.Key}'. Remove one of them with the program that created it.");
         }
-        await LeaseIndexStore.WriteWholeAsync(area, ground.Lockspace, wallClock.GetUtcNow(), records);
+        await LeaseIndexStore.WriteWholeAsync(area, controlArea.Lockspace, wallClock.GetUtcNow(), records);
         return new RebuildLeasesReply([.. records.Values.Where(record => !record.IsUpdating).Select(record => record.Name)], unnamed);
     }
 }

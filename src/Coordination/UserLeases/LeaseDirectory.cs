@@ -3,7 +3,7 @@ using OvirtSpm.Leases.OnDisk;
 namespace OvirtSpm.Coordination.UserLeases;
 
 /// <summary>Read-only access to the named leases, through oVirt's index in the <c>xleases</c> volume.</summary>
-sealed class LeaseDirectory(IControlArea ground)
+sealed class LeaseDirectory(IControlArea controlArea)
 {
     /// <summary>Returns a lease's byte offset in the <c>xleases</c> volume.</summary>
     /// <exception cref="Refusal">The lease does not exist, or the index is unusable.</exception>
@@ -12,10 +12,10 @@ sealed class LeaseDirectory(IControlArea ground)
     /// <exception cref="Refusal">The index is unusable.</exception>
     public async Task<XleasesIndex> IndexAsync()
     {
-        var index = await LeaseIndexStore.ReadAsync(ground);
+        var index = await LeaseIndexStore.ReadAsync(controlArea);
         return index.Error == XleasesError.None
             ? index
-            : throw Refusal.Damaged($"{ground.Path}: leases cannot be looked up by name: {LeaseIndexStore.Explain(index.Error)}.");
+            : throw Refusal.Damaged($"{controlArea.Path}: leases cannot be looked up by name: {LeaseIndexStore.Explain(index.Error)}.");
     }
 
     public static int Find(XleasesIndex index, string name)
@@ -34,9 +34,9 @@ sealed class LeaseDirectory(IControlArea ground)
     public async Task<IReadOnlyList<LeaseReply>> ListAsync()
     {
         var index = await IndexAsync();
-        var records = await new HostRecordStore(ground).ReadAllAsync();
+        var records = await new HostRecordStore(controlArea).ReadAllAsync();
         var leases = new List<LeaseReply>();
-        for (var number = 0; number < XleasesLayout.Capacity(ground.ExternalLeases.SizeBytes); number++)
+        for (var number = 0; number < XleasesLayout.Capacity(controlArea.ExternalLeases.SizeBytes); number++)
         {
             var (error, record) = index[number];
             if (record is { IsFree: true })
@@ -60,8 +60,8 @@ sealed class LeaseDirectory(IControlArea ground)
             return new LeaseReply(record.Name, offset, "updating", OwnerId: null, Generation: null, OwnerName: null, Version: null,
                 "its creation or deletion did not complete; repair the index with 'spm lease rebuild-index'");
         }
-        var view = await LeaseDump.ResourceAsync(ground.ExternalLeases, offset, ground.Geometry);
-        if (view.LeaderError != RecordError.None || view.Leader is not { } leader || !leader.Resource.Means(LeaseName.Of(record.Name)))
+        var view = await LeaseDump.ResourceAsync(controlArea.ExternalLeases, offset, controlArea.Geometry);
+        if (view.LeaderError != RecordError.None || view.Leader is not { } leader || !leader.Resource.Matches(LeaseName.Of(record.Name)))
         {
             return new LeaseReply(record.Name, offset, "damaged", OwnerId: null, Generation: null, OwnerName: null, Version: null,
                 view.LeaderError == RecordError.None

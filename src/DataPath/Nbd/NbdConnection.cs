@@ -83,8 +83,8 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
     async Task<NbdSession?> NegotiateAsync()
     {
         // Without a timeout, a silent client would occupy a connection slot forever.
-        using var patience = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, gone.Token);
+        using var timeout = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, gone.Token);
         await orphans.Returned.WaitAsync(either.Token);
         var session = await new NbdHandshake(stream, export).RunAsync(either.Token);
         await stream.FlushAsync(either.Token);
@@ -99,7 +99,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
             // ReadExactlyAsync would add one more continuation to every request.
             for (Memory<byte> rest = header; !rest.IsEmpty;)
             {
-                rest = Behind(rest, await stream.ReadAsync(rest, gone.Token));
+                rest = Remainder(rest, await stream.ReadAsync(rest, gone.Token));
             }
 
             if (!NbdRequest.TryParse(header, out var request))
@@ -132,7 +132,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 data = buffer is null ? default : buffer.Memory[..(int)carried];
                 for (var rest = request.Command == NbdCommand.Write ? data : default; !rest.IsEmpty;)
                 {
-                    rest = Behind(rest, await stream.ReadAsync(rest, gone.Token));
+                    rest = Remainder(rest, await stream.ReadAsync(rest, gone.Token));
                 }
             }
             catch
@@ -146,7 +146,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
     }
 
-    static Memory<byte> Behind(Memory<byte> wanted, int readBytes) => readBytes > 0 ? wanted[readBytes..] : throw new EndOfStreamException();
+    static Memory<byte> Remainder(Memory<byte> wanted, int readBytes) => readBytes > 0 ? wanted[readBytes..] : throw new EndOfStreamException();
 
     async Task HandleAsync(NbdRequest request, NbdError error, IMemoryOwner<byte>? buffer, Memory<byte> data, NbdReplies replies)
     {

@@ -49,8 +49,8 @@ public sealed class NbdServer : IAsyncDisposable
     }
 
     /// <summary>The ids of the connected processes; 0 represents those that this process cannot see.</summary>
-    /// <param name="patience">How long to wait for the clients to disconnect first.</param>
-    public async Task<IReadOnlyList<int>> ClientsAsync(TimeSpan patience)
+    /// <param name="timeout">How long to wait for the clients to disconnect first.</param>
+    public async Task<IReadOnlyList<int>> ClientsAsync(TimeSpan timeout)
     {
         Task[] endings;
         lock (guard)
@@ -59,7 +59,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
         try
         {
-            await Task.WhenAll(endings).WaitAsync(patience, options.Clock);
+            await Task.WhenAll(endings).WaitAsync(timeout, options.Clock);
         }
         catch (TimeoutException)
         {
@@ -194,8 +194,8 @@ public sealed class NbdServer : IAsyncDisposable
             try
             {
                 var socket = await listener.AcceptAsync(stop.Token);
-                AbandonTheGone();
-                Welcome(socket);
+                AbandonClosed();
+                AddClient(socket);
             }
             catch (Exception problem) when (problem is SocketException && !stop.IsCancellationRequested)
             {
@@ -213,7 +213,7 @@ public sealed class NbdServer : IAsyncDisposable
     /// <summary>
     /// Abandons the connections that their peers have closed. A client may reconnect before the reader of its old connection sees EOF.
     /// </summary>
-    void AbandonTheGone()
+    void AbandonClosed()
     {
         List<NbdConnection> lost;
         lock (guard)
@@ -242,7 +242,7 @@ public sealed class NbdServer : IAsyncDisposable
         }
     }
 
-    void Welcome(Socket socket)
+    void AddClient(Socket socket)
     {
         lock (guard)
         {

@@ -49,7 +49,7 @@ public sealed class EventWriter
         var entries = groups.Take(count).SelectMany(group => group).ToImmutableArray();
         Write(entries);
         var bytes = new byte[(EventBlock.HeaderBytes + _entries.Length + _sectorSize - 1) / _sectorSize * _sectorSize];
-        var offset = _end is { } end ? EventRing.Behind(end, bytes.Length) : _begin;
+        var offset = _end is { } end ? EventRing.OffsetAfter(end, bytes.Length) : _begin;
         var block = new EventBlock(_epoch, _last + 1, _beforeEpoch, offset, entries) { SizeBytes = bytes.Length };
         block.Format(_pool, _entries.Written, bytes);
         return (block, bytes, count);

@@ -36,7 +36,7 @@ public static class FileCatalogue
             .GroupBy(place => place.Name)
             .OrderBy(volume => volume.Key, StringComparer.Ordinal)
             .Select(volume => Join(domain, volume.Key, [.. volume])).ToList();
-        return volumes.TrueForAll(volume => volume.Info.Slot is not null) ? [.. volumes] : [.. Guarded(volumes).OrderBy(volume => volume.Info.Name, StringComparer.Ordinal)];
+        return volumes.TrueForAll(volume => volume.Info.Slot is not null) ? [.. volumes] : [.. WithGuessedParents(volumes).OrderBy(volume => volume.Info.Name, StringComparer.Ordinal)];
     }
 
     /// <summary>Accepts only oVirt's spelling of a UUID (lowercase, with hyphens). A file with another spelling is not ours.</summary>
@@ -134,7 +134,7 @@ public static class FileCatalogue
     /// template in the same directory that has no known child. Otherwise the parent could be modified or deleted, and the child lost for
     /// good.
     /// </summary>
-    private static IEnumerable<FileVolume> Guarded(List<FileVolume> volumes)
+    private static IEnumerable<FileVolume> WithGuessedParents(List<FileVolume> volumes)
     {
         var parents = volumes.Select(volume => volume.Info.Parent).ToHashSet();
         foreach (var folder in volumes.GroupBy(volume => volume.Folders[0]))

@@ -12,7 +12,7 @@ namespace OvirtSpm.Formats.Foreign;
 /// <param name="Format">The matching import format, or null if there is none.</param>
 sealed partial record FileKind(string Name, string Advice, DiskFormat? Format = null)
 {
-    const int LookedAt = 512;
+    const int ProbeBytes = 512;
 
     static readonly (int At, byte[] Magic, FileKind Kind)[] known =
     [
@@ -47,7 +47,7 @@ sealed partial record FileKind(string Name, string Advice, DiskFormat? Format = 
 
     public static async ValueTask<FileKind?> OfAsync(IImageArea area)
     {
-        var start = new byte[Math.Min(area.SizeBytes, LookedAt)];
+        var start = new byte[Math.Min(area.SizeBytes, ProbeBytes)];
         await area.ReadAsync(0, start);
         return Array.Find(known, one => start.Length >= one.At && start.AsSpan(one.At).StartsWith(one.Magic)).Kind ?? OfText(start);
     }

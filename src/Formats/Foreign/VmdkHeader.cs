@@ -53,14 +53,14 @@ static partial class VmdkHeader
         {
             return new SourceCheck.Refused("it has no embedded descriptor after the header");
         }
-        return (Describes(Encoding.Latin1.GetString(bytes, DescriptorOffset, bytes.Length - DescriptorOffset).Split('\0')[0])
+        return (DescriptorProblem(Encoding.Latin1.GetString(bytes, DescriptorOffset, bytes.Length - DescriptorOffset).Split('\0')[0])
             ?? await VmdkGrains.FaultAsync(area, bytes.AsMemory(0, HeaderBytes), sectors)) is { } why
             ? new SourceCheck.Refused(why)
             : new SourceCheck.Whole(sectors * 512);
     }
 
     /// <returns>The problem with the descriptor, or null if it describes a self-contained disk.</returns>
-    static string? Describes(string descriptor)
+    static string? DescriptorProblem(string descriptor)
     {
         var kinds = Kind().Matches(descriptor);
         if (kinds is not [{ Groups: [_, { Value: "monolithicSparse" or "streamOptimized" }] }])

@@ -5,7 +5,7 @@ namespace OvirtSpm.Formats.Journal;
 /// <summary>The result of reading one segment's header.</summary>
 /// <param name="Header">Null if the header is invalid.</param>
 /// <param name="Error"><see cref="RecordError.Empty"/> for a segment that was never used.</param>
-public readonly record struct SegmentGlance(int Index, SegmentHeader? Header, RecordError Error);
+public readonly record struct SegmentSummary(int Index, SegmentHeader? Header, RecordError Error);
 
 /// <summary>The journal's contents, as read for a takeover or for inspection.</summary>
 /// <param name="Log">The current segment; null if there is none yet.</param>
@@ -13,9 +13,9 @@ public readonly record struct SegmentGlance(int Index, SegmentHeader? Header, Re
 /// <param name="Damage">The corruption found while reading.</param>
 /// <param name="Before">The preceding segment of the same epoch, used only for its commits.</param>
 public sealed record JournalReading(
-    ImmutableArray<SegmentGlance> Segments, JournalLog? Log, bool LastHappened, ImmutableArray<JournalDamage> Damage, JournalLog? Before = null)
+    ImmutableArray<SegmentSummary> Segments, JournalLog? Log, bool LastHappened, ImmutableArray<JournalDamage> Damage, JournalLog? Before = null)
 {
-    private const ulong Turns = 4;
+    private const ulong StartPositions = 4;
 
     /// <summary>R35: the segment of a deposed SPM, which may still write to it and to the next one; null if there is none.</summary>
     public ulong? SparedSequence { get; init; }
@@ -31,7 +31,7 @@ public sealed record JournalReading(
         // epochs rotate through four positions, each followed by a spare segment.
         var last = Segments.Max(segment => segment.Header?.Sequence ?? 0);
         var first = last + 2;
-        while (first % (2 * Turns) != 2 * (epoch % Turns))
+        while (first % (2 * StartPositions) != 2 * (epoch % StartPositions))
         {
             first++;
         }
@@ -85,7 +85,7 @@ public sealed record JournalReading(
     /// the text again.
     /// </remarks>
     public static async ValueTask<JournalReading> ReadAsync(
-        JournalGeometry geometry, ImmutableArray<SegmentGlance> segments, Func<int, ValueTask<ReadOnlyMemory<byte>>> read, Func<JournalBlock, bool> happened)
+        JournalGeometry geometry, ImmutableArray<SegmentSummary> segments, Func<int, ValueTask<ReadOnlyMemory<byte>>> read, Func<JournalBlock, bool> happened)
     {
         var damage = segments.Where(s => s.Error is not (RecordError.None or RecordError.Empty)).Select(s => new JournalDamage(s.Index, 0, s.Error)).ToList();
         var candidates = segments.Select(segment => segment.Header).OfType<SegmentHeader>()

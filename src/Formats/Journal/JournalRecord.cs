@@ -24,7 +24,7 @@ public abstract record JournalRecord
     public sealed record Answered(RequestId Request, OperationKind Kind, Guid Volume, OperationOutcome Outcome) : JournalRecord;
 
     /// <summary>R24: this client's replies up to this counter may have been discarded.</summary>
-    public sealed record Forgotten(int Host, Guid Life, ulong Counter) : JournalRecord;
+    public sealed record Forgotten(int Host, Guid Instance, ulong Counter) : JournalRecord;
 
     /// <summary>
     /// R6b: this block's commit allocated extents to a volume or changed its tags. Physical locations allow an exact replay.

@@ -62,17 +62,17 @@ internal static class JournalRecordCodec
         {
             case JournalRecord.Begun begun:
                 to.U64(begun.Operation).U16((ushort)begun.Kind).U16(begun.Request is { } by ? (ushort)by.Host : None).U32(0)
-                    .Uuid(begun.Request?.Life ?? Guid.Empty).U64(begun.Request?.Counter ?? 0).Uuid(begun.Volume).I64(begun.FromBytes).I64(begun.ToBytes);
+                    .Uuid(begun.Request?.Instance ?? Guid.Empty).U64(begun.Request?.Counter ?? 0).Uuid(begun.Volume).I64(begun.FromBytes).I64(begun.ToBytes);
                 return 1;
             case JournalRecord.Ended ended:
                 to.U64(ended.Operation).U16((ushort)ended.Outcome);
                 return 2;
             case JournalRecord.Answered answered:
                 to.U16((ushort)answered.Kind).U16((ushort)answered.Outcome).U16((ushort)answered.Request.Host).U16(0)
-                    .Uuid(answered.Request.Life).U64(answered.Request.Counter).Uuid(answered.Volume);
+                    .Uuid(answered.Request.Instance).U64(answered.Request.Counter).Uuid(answered.Volume);
                 return 3;
             case JournalRecord.Forgotten forgotten:
-                to.U16((ushort)forgotten.Host).U16(0).Uuid(forgotten.Life).U64(forgotten.Counter);
+                to.U16((ushort)forgotten.Host).U16(0).Uuid(forgotten.Instance).U64(forgotten.Counter);
                 return 4;
             case JournalRecord.Granted granted:
                 to.I64(granted.BeforeExtents).U16(checked((ushort)granted.Runs.Length)).U16(granted.Tags is { } tags ? checked((ushort)tags.Count) : None)
@@ -110,9 +110,9 @@ internal static class JournalRecordCodec
     private static JournalRecord.Begun Begun(ref ByteReader from)
     {
         var (operation, kind, host, zero) = (from.U64(), Kind(ref from), from.U16(), from.U32());
-        var (life, counter, volume) = (from.Uuid(), from.U64(), from.Uuid());
-        var request = host == None ? (RequestId?)null : new RequestId(host, life, counter);
-        from.Demand(zero == 0 && operation > 0 && volume != Guid.Empty && (request?.IsValid ?? (life == Guid.Empty && counter == 0)));
+        var (instance, counter, volume) = (from.Uuid(), from.U64(), from.Uuid());
+        var request = host == None ? (RequestId?)null : new RequestId(host, instance, counter);
+        from.Demand(zero == 0 && operation > 0 && volume != Guid.Empty && (request?.IsValid ?? (instance == Guid.Empty && counter == 0)));
         return new JournalRecord.Begun(operation, kind, request, volume, from.Count(), from.Count());
     }
 
@@ -128,7 +128,7 @@ internal static class JournalRecordCodec
     {
         var (host, zero) = (from.U16(), from.U16());
         var forgotten = new JournalRecord.Forgotten(host, from.Uuid(), from.U64());
-        from.Demand(zero == 0 && forgotten.Life != Guid.Empty);
+        from.Demand(zero == 0 && forgotten.Instance != Guid.Empty);
         return forgotten;
     }
 

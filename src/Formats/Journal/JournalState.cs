@@ -4,22 +4,22 @@ namespace OvirtSpm.Formats.Journal;
 
 /// <summary>The result of replaying the journal: the open operations and the retained replies.</summary>
 /// <remarks>
-/// Each new segment starts with this state as a checkpoint, so it must be bounded. R24: the last <see cref="AnswersPerAsker"/> replies per
+/// Each new segment starts with this state as a checkpoint, so it must be bounded. R24: the last <see cref="AnswersPerClient"/> replies per
 /// client are kept, and <see cref="Answers"/> in total. For discarded replies, only the highest counter remains. Beyond
-/// <see cref="Askers"/> clients, those without a retained reply are forgotten. Their ids then count as new, which is tolerable because
+/// <see cref="MaxClients"/> clients, those without a retained reply are forgotten. Their ids then count as new, which is tolerable because
 /// requests use absolute values.
 /// </remarks>
 public sealed class JournalState
 {
     public const int Answers = 4096;
-    public const int AnswersPerAsker = 256;
-    public const int Askers = 1024;
+    public const int AnswersPerClient = 256;
+    public const int MaxClients = 1024;
 
     private readonly SortedDictionary<ulong, JournalRecord.Begun> _open = [];
     private readonly Dictionary<RequestId, JournalRecord.Answered> _answers = [];
     private readonly Queue<RequestId> _order = [];
-    private readonly Dictionary<(int Host, Guid Life), Asker> _askers = [];
-    private readonly Queue<(int Host, Guid Life)> _askerOrder = [];
+    private readonly Dictionary<(int Host, Guid Life), Client> _clients = [];
+    private readonly Queue<(int Host, Guid Life)> _clientOrder = [];
 
     /// <summary>The highest operation number ever assigned.</summary>
     public ulong LastOperation { get; private set; }
@@ -35,7 +35,7 @@ public sealed class JournalState
     public JournalRecord.Answered? Find(RequestId request) => _answers.GetValueOrDefault(request);
 
     /// <summary>R24: whether the id is so old that its reply may have been discarded.</summary>
-    public bool IsForgotten(RequestId request) => _askers.TryGetValue(request.Asker, out var asker) && request.Counter <= asker.ForgottenTo;
+    public bool IsForgotten(RequestId request) => _clients.TryGetValue(request.Client, out var client) && request.Counter <= client.ForgottenTo;
 
     public void Apply(JournalRecord record)
     {
@@ -56,7 +56,7 @@ public sealed class JournalState
                 Keep(answered);
                 break;
             case JournalRecord.Forgotten forgotten:
-                AskerOf((forgotten.Host, forgotten.Life)).ForgottenTo = forgotten.Counter;
+                ClientOf((forgotten.Host, forgotten.Instance)).ForgottenTo = forgotten.Counter;
                 break;
         }
     }
@@ -66,7 +66,7 @@ public sealed class JournalState
     /// <summary>Returns a checkpoint: records that rebuild this state when applied to an empty one.</summary>
     public ImmutableArray<JournalRecord> ToRecords() =>
     [
-        .. _askerOrder.Where(asker => _askers[asker].ForgottenTo > 0).Select(asker => new JournalRecord.Forgotten(asker.Host, asker.Life, _askers[asker].ForgottenTo)),
+        .. _clientOrder.Where(client => _clients[client].ForgottenTo > 0).Select(client => new JournalRecord.Forgotten(client.Host, client.Life, _clients[client].ForgottenTo)),
         .. _open.Values,
         .. Kept,
     ];
@@ -81,11 +81,11 @@ public sealed class JournalState
         }
 
         _order.Enqueue(id);
-        var asker = AskerOf(id.Asker);
-        asker.Counters.Enqueue(id.Counter);
-        if (asker.Counters.Count > AnswersPerAsker)
+        var client = ClientOf(id.Client);
+        client.Counters.Enqueue(id.Counter);
+        if (client.Counters.Count > AnswersPerClient)
         {
-            Drop(id.Asker, asker);
+            Drop(id.Client, client);
         }
 
         while (_answers.Count > Answers)
@@ -93,7 +93,7 @@ public sealed class JournalState
             // The queue may still contain ids that the per-client limit has already dropped.
             if (_order.Dequeue() is var oldest && _answers.ContainsKey(oldest))
             {
-                Drop(oldest.Asker, _askers[oldest.Asker]);
+                Drop(oldest.Client, _clients[oldest.Client]);
             }
         }
 
@@ -103,11 +103,11 @@ public sealed class JournalState
         }
     }
 
-    private void Drop((int Host, Guid Life) who, Asker asker)
+    private void Drop((int Host, Guid Life) key, Client client)
     {
-        var counter = asker.Counters.Dequeue();
-        _answers.Remove(new RequestId(who.Host, who.Life, counter));
-        asker.ForgottenTo = Math.Max(asker.ForgottenTo, counter);
+        var counter = client.Counters.Dequeue();
+        _answers.Remove(new RequestId(key.Host, key.Life, counter));
+        client.ForgottenTo = Math.Max(client.ForgottenTo, counter);
     }
 
     private void Compact()
@@ -117,31 +117,31 @@ public sealed class JournalState
         left.ForEach(_order.Enqueue);
     }
 
-    private Asker AskerOf((int Host, Guid Life) who)
+    private Client ClientOf((int Host, Guid Life) key)
     {
-        if (_askers.TryGetValue(who, out var known))
+        if (_clients.TryGetValue(key, out var known))
         {
             return known;
         }
 
-        for (var i = _askerOrder.Count; _askers.Count >= Askers && i > 0; i--)
+        for (var i = _clientOrder.Count; _clients.Count >= MaxClients && i > 0; i--)
         {
-            var oldest = _askerOrder.Dequeue();
-            if (_askers[oldest].Counters.Count == 0)
+            var oldest = _clientOrder.Dequeue();
+            if (_clients[oldest].Counters.Count == 0)
             {
-                _askers.Remove(oldest);
+                _clients.Remove(oldest);
             }
             else
             {
-                _askerOrder.Enqueue(oldest);
+                _clientOrder.Enqueue(oldest);
             }
         }
 
-        _askerOrder.Enqueue(who);
-        return _askers[who] = new Asker();
+        _clientOrder.Enqueue(key);
+        return _clients[key] = new Client();
     }
 
-    private sealed class Asker
+    private sealed class Client
     {
         public Queue<ulong> Counters { get; } = [];
 

@@ -51,7 +51,7 @@ public sealed class JournalWriter
         }
 
         var size = _geometry.RoundUp(JournalBlock.HeaderBytes + _records.Length);
-        return _offset + size <= JournalGeometry.SegmentBytes ? Behind(commit, records, size) : Fresh(commit, records);
+        return _offset + size <= JournalGeometry.SegmentBytes ? AppendBlock(commit, records, size) : StartSegment(commit, records);
     }
 
     /// <summary>Records that the last block and its commit, if any, are durable.</summary>
@@ -79,7 +79,7 @@ public sealed class JournalWriter
         _pending = null;
     }
 
-    private (long, ReadOnlyMemory<byte>) Behind(CommitNote? commit, ImmutableArray<JournalRecord> records, int size)
+    private (long, ReadOnlyMemory<byte>) AppendBlock(CommitNote? commit, ImmutableArray<JournalRecord> records, int size)
     {
         Reserve(size);
         var block = new JournalBlock(Position, commit, false, 0, HighestIn(records), records);
@@ -88,7 +88,7 @@ public sealed class JournalWriter
         return (_geometry.OffsetOf(_geometry.IndexOf(_sequence)) + _offset, _buffer.AsMemory(0, size));
     }
 
-    private (long, ReadOnlyMemory<byte>)? Fresh(CommitNote? commit, ImmutableArray<JournalRecord> records)
+    private (long, ReadOnlyMemory<byte>)? StartSegment(CommitNote? commit, ImmutableArray<JournalRecord> records)
     {
         var (sequence, carried, sector) = (_sequence + 1, State.ToRecords(), _geometry.SectorSize);
         while (_before.IsSpared(_geometry, sequence))

@@ -5,23 +5,23 @@ namespace OvirtSpm.Formats.Journal;
 
 /// <summary>R24: uniquely identifies a request by its host, the instance of the requesting process, and a counter.</summary>
 /// <param name="Host">The requesting host's id; 0 for a user's command.</param>
-/// <param name="Life">A random id of the requesting process, whose counter restarts with each run.</param>
+/// <param name="Instance">A random id of the requesting process, whose counter restarts with each run.</param>
 /// <param name="Counter">The request's number within that process, starting at 1.</param>
-public readonly record struct RequestId(int Host, Guid Life, ulong Counter)
+public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
 {
     /// <summary>The client that the counter belongs to.</summary>
-    public (int Host, Guid Life) Asker => (Host, Life);
+    public (int Host, Guid Life) Client => (Host, Instance);
 
     /// <summary>The journal reserves host 65535 for operations without a request id.</summary>
-    public bool IsValid => Host is >= 0 and < ushort.MaxValue && Life != Guid.Empty && Counter > 0;
+    public bool IsValid => Host is >= 0 and < ushort.MaxValue && Instance != Guid.Empty && Counter > 0;
 
     /// <summary>Parses an id such as <c>3.0f8fad5bd9cb469fa16570867728950e.17</c>.</summary>
     public static bool TryParse(string? text, out RequestId id)
     {
         id = default;
-        if (text?.Split('.') is not [var host, var life, var counter]
+        if (text?.Split('.') is not [var host, var instance, var counter]
             || !int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var hostId)
-            || !Guid.TryParseExact(life, "N", out var drawn)
+            || !Guid.TryParseExact(instance, "N", out var drawn)
             || !ulong.TryParse(counter, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
         {
             return false;
@@ -32,7 +32,7 @@ public readonly record struct RequestId(int Host, Guid Life, ulong Counter)
     }
 
     /// <summary>The id of the next attempt. It is derived, so that a caller who repeats this id finds that attempt, too.</summary>
-    public RequestId AfterRollback() => this with { Life = new Guid(SHA256.HashData(Life.ToByteArray()).AsSpan(0, 16)) };
+    public RequestId AfterRollback() => this with { Instance = new Guid(SHA256.HashData(Instance.ToByteArray()).AsSpan(0, 16)) };
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Life:N}.{Counter}");
+    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Instance:N}.{Counter}");
 }

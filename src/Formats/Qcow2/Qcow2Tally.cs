@@ -57,11 +57,11 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
         {
             counted[at] += (ushort)(counted[at] < ushort.MaxValue ? 1 : 0);
         }
-        if (copied is { } says && says != (stored[first] == 1))
+        if (copied is { } isCopied && isCopied != (stored[first] == 1))
         {
             // COPIED permits writing in place, which with a refcount above 1 would modify a snapshot.
             Wrong(Qcow2Fault.BadEntry,
-                $"the entry for the cluster at {offsetBytes} indicates that its refcount is {(says ? "" : "not ")}1, but it is " +
+                $"the entry for the cluster at {offsetBytes} indicates that its refcount is {(isCopied ? "" : "not ")}1, but it is " +
                 $"{stored[first]}");
         }
     }
@@ -75,7 +75,7 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
     public void Wrong(Qcow2Fault fault, string what)
     {
         Corruptions++;
-        Tell(what);
+        AddFinding(what);
     }
 
     public void Compare()
@@ -89,13 +89,13 @@ internal sealed class Qcow2Tally(Qcow2Image image) : IQcow2References
             else if (counted[i] < stored[i])
             {
                 Leaks++;
-                Tell($"cluster {i} has refcount {stored[i]} but is used {counted[i]} times: it is leaked");
+                AddFinding($"cluster {i} has refcount {stored[i]} but is used {counted[i]} times: it is leaked");
             }
             Last = counted[i] > 0 || stored[i] > 0 ? i + 1 : Last;
         }
     }
 
-    private void Tell(string what)
+    private void AddFinding(string what)
     {
         if (Findings.Count < MostFindings)
         {

@@ -81,18 +81,18 @@ public sealed record GrowthPolicy(
         long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long writtenBytes = 0, long headroomBytes = 0)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(sizeBytes);
-        var weighed = Weigh(bytesPerSecond, latency, headroomBytes);
+        var computed = Compute(bytesPerSecond, latency, headroomBytes);
 
         // Saturating: a corrupt image may report having written at any offset, and its size must not wrap round to a small one.
-        var wanted = Math.Max(Add(sizeBytes, weighed.ChunkBytes), writtenBytes > 0 ? Add(Add(writtenBytes, weighed.WatermarkBytes), ExtentBytes) : 0);
+        var wanted = Math.Max(Add(sizeBytes, computed.ChunkBytes), writtenBytes > 0 ? Add(Add(writtenBytes, computed.WatermarkBytes), ExtentBytes) : 0);
         var limit = Math.Max(sizeBytes, Math.Min(maximumBytes, CowSizes.LargestCapacityBytes));
         var target = wanted >= limit ? limit : Math.Min(CowSizes.RoundUp(wanted, ExtentBytes), limit);
-        return new GrowthStep(target, Threshold(target, maximumBytes, weighed.WatermarkBytes));
+        return new GrowthStep(target, Threshold(target, maximumBytes, computed.WatermarkBytes));
     }
 
     /// <summary>The write threshold for a volume at its current size; null at the maximum.</summary>
     public long? ThresholdBytes(long sizeBytes, long maximumBytes, double bytesPerSecond, TimeSpan latency, long headroomBytes = 0) =>
-        Threshold(sizeBytes, maximumBytes, Weigh(bytesPerSecond, latency, headroomBytes).WatermarkBytes);
+        Threshold(sizeBytes, maximumBytes, Compute(bytesPerSecond, latency, headroomBytes).WatermarkBytes);
 
     /// <summary>R45: a volume stops at its nominal size. Only an image that reaches it gets more, at most a tenth at a time.</summary>
     /// <returns>The next size, and the threshold for the present one.</returns>
@@ -109,10 +109,10 @@ public sealed record GrowthPolicy(
     }
 
     /// <summary>The free space at which an extend is requested, without headroom.</summary>
-    public long WatermarkBytes(double bytesPerSecond, TimeSpan latency) => Weigh(bytesPerSecond, latency).WatermarkBytes;
+    public long WatermarkBytes(double bytesPerSecond, TimeSpan latency) => Compute(bytesPerSecond, latency).WatermarkBytes;
 
     /// <summary>Computes the watermark and the chunk, with all intermediate values.</summary>
-    public GrowthArithmetic Weigh(double bytesPerSecond, TimeSpan latency, long headroomBytes = 0)
+    public GrowthArithmetic Compute(double bytesPerSecond, TimeSpan latency, long headroomBytes = 0)
     {
         var rate = Rate(bytesPerSecond);
         var seconds = Math.Clamp(latency.TotalSeconds, 0, LongestLatency.TotalSeconds);

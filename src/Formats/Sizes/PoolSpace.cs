@@ -50,7 +50,7 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
         SpaceUse.Maintenance when rules is { ReservePercent: 0, ReserveMib: 0 } =>
             Math.Min(sizeBytes / (100 / MarginPercent), LargestMarginBytes) / extentBytes * extentBytes,
         SpaceUse.Maintenance or SpaceUse.Creation => Reserve(sizeBytes, rules, extentBytes),
-        SpaceUse.Person => Reserve(sizeBytes, rules, extentBytes) / 2 / extentBytes * extentBytes,
+        SpaceUse.User => Reserve(sizeBytes, rules, extentBytes) / 2 / extentBytes * extentBytes,
         _ => 0,
     };
 

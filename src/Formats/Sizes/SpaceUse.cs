@@ -10,7 +10,7 @@ public enum SpaceUse
     Creation,
 
     /// <summary>A manual extend of an existing volume, which leaves half of the reserve.</summary>
-    Person,
+    User,
 
     /// <summary>An extend for a running guest, or the completion of one that was already accepted. It may use all free space.</summary>
     Guest,

@@ -30,5 +30,5 @@ public enum SlotUse
 public readonly record struct MapOwner(Guid MachineId, Guid BootId)
 {
     /// <summary>The owner of a map that no host has used.</summary>
-    public static readonly MapOwner Nobody;
+    public static readonly MapOwner None;
 }

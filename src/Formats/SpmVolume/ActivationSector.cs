@@ -53,7 +53,7 @@ public sealed class ActivationSector
 
     /// <summary>An empty sector for a host id that has never been used.</summary>
     public static ActivationSector Unused(int sectorSize, Guid pool, int host, int part) =>
-        new(sectorSize, pool, host, part, 0, 0, MapOwner.Nobody, new byte[SlotsPerSector(sectorSize) / 4]);
+        new(sectorSize, pool, host, part, 0, 0, MapOwner.None, new byte[SlotsPerSector(sectorSize) / 4]);
 
     public ActivationMode ModeOf(int slot)
     {

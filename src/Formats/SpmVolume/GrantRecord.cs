@@ -33,7 +33,7 @@ public sealed record GrantRecord(
     private const int ByOffset = 168;
 
     /// <summary>Whether the grant is revoked or expired, so that its number can be reused.</summary>
-    public bool IsOver(DateTimeOffset now) => Role is null || Ends <= now;
+    public bool IsExpiredOrRevoked(DateTimeOffset now) => Role is null || Ends <= now;
 
     /// <returns>Why the record cannot be written, or null if it can.</returns>
     public string? Problem() =>

@@ -107,11 +107,11 @@ public sealed record MemberRecord(
 
         var next = sector.Slice(NextKeyOffset, KeyBytes);
         // Ignore the address of an unknown messaging protocol.
-        var (told, port) = sector[139] == Protocol ? (address, BinaryPrimitives.ReadUInt16LittleEndian(sector[136..])) : ("", 0);
+        var (usableAddress, port) = sector[139] == Protocol ? (address, BinaryPrimitives.ReadUInt16LittleEndian(sector[136..])) : ("", 0);
         var flags = BinaryPrimitives.ReadUInt32LittleEndian(sector[68..]);
         var parsed = new MemberRecord(
             pool, host, BinaryPrimitives.ReadUInt64LittleEndian(sector[24..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]),
-            SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), told, port, sector[140], state == Closed,
+            SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), usableAddress, port, sector[140], state == Closed,
             SectorSeal.IsZero(next) ? "" : Convert.ToHexString(next), (flags & TlsFlag) != 0, (flags & NoPlainFlag) != 0,
             (flags & SparesFlag) != 0, (flags & StorageChangesFlag) != 0);
         if (parsed.Problem() is not null)

@@ -51,7 +51,7 @@ public sealed record SpmLayout
     public static readonly Region Authority = new(116 * MiB, 2 * MiB);
 
     /// <summary>Two copies of each host's commit decisions (G2), 1 MiB apart.</summary>
-    public static readonly Region Verdicts = new(118 * MiB, 2 * MiB);
+    public static readonly Region Decisions = new(118 * MiB, 2 * MiB);
 
     /// <summary>The event log. It is not listed in the superblock, because older domains have the same space unused.</summary>
     public static readonly Region Events = new(120 * MiB, 8 * MiB);
@@ -108,7 +108,7 @@ public sealed record SpmLayout
     }
 
     /// <param name="copy">0 or 1.</param>
-    public long VerdictOffsetBytes(int host, int copy) => Verdicts.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
+    public long DecisionOffsetBytes(int host, int copy) => Decisions.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
 
     /// <param name="part">0, or 1 on 512-byte sectors.</param>
     public long MapOffsetBytes(int host, int part)

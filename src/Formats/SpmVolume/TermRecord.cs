@@ -12,24 +12,24 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// </code>
 /// </remarks>
 /// <param name="IsOpen">The SPM renews its host id every second, and may be deposed.</param>
-/// <param name="PatienceSeconds">How long the SPM may go without a renewal before it is deposed.</param>
+/// <param name="TimeoutSeconds">How long the SPM may go without a renewal before it is deposed.</param>
 /// <param name="RaisedUntil">
 /// The Unix time at which a raised timeout expires, or 0. It is advisory, so the hosts' wall clocks need not agree.
 /// </param>
-public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int PatienceSeconds = TermRecord.LeastPatience, long RaisedUntil = 0)
+public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int TimeoutSeconds = TermRecord.MinTimeoutSeconds, long RaisedUntil = 0)
 {
-    public const int LeastPatience = 3, MostPatience = 24;
+    public const int MinTimeoutSeconds = 3, MaxTimeoutSeconds = 24;
 
     private const ulong Magic = 0x0A4D5245544D5053;
     private const uint Version = 1;
 
     /// <summary>Doubles the timeout for an hour after a live SPM was deposed, and resets it when that hour has passed.</summary>
-    public TermRecord WithPatience(bool wasFalselySuspected, DateTimeOffset now)
+    public TermRecord WithTimeout(bool wasFalselySuspected, DateTimeOffset now)
     {
-        var current = HasLapsed(now) ? this with { PatienceSeconds = LeastPatience, RaisedUntil = 0 } : this;
+        var current = HasLapsed(now) ? this with { TimeoutSeconds = MinTimeoutSeconds, RaisedUntil = 0 } : this;
         return !wasFalselySuspected ? current : this with
         {
-            PatienceSeconds = Math.Min(2 * current.PatienceSeconds, MostPatience), RaisedUntil = now.AddHours(1).ToUnixTimeSeconds(),
+            TimeoutSeconds = Math.Min(2 * current.TimeoutSeconds, MaxTimeoutSeconds), RaisedUntil = now.AddHours(1).ToUnixTimeSeconds(),
         };
     }
 
@@ -42,7 +42,7 @@ public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int Patienc
         BinaryPrimitives.WriteUInt64LittleEndian(sector[16..], Epoch);
         BinaryPrimitives.WriteInt64LittleEndian(sector[24..], RaisedUntil);
         SectorSeal.WriteUuid(sector, 32, Pool);
-        (sector[48], sector[49]) = (IsOpen ? (byte)1 : (byte)0, (byte)PatienceSeconds);
+        (sector[48], sector[49]) = (IsOpen ? (byte)1 : (byte)0, (byte)TimeoutSeconds);
         SectorSeal.Close(sector);
     }
 
@@ -52,7 +52,7 @@ public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int Patienc
         var error = SectorSeal.Check(sector, Magic, Version, pool);
         record = error != RecordError.None ? null : new TermRecord(
             pool, BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]), sector[48] == 1,
-            Math.Max((int)sector[49], LeastPatience), BinaryPrimitives.ReadInt64LittleEndian(sector[24..]));
+            Math.Max((int)sector[49], MinTimeoutSeconds), BinaryPrimitives.ReadInt64LittleEndian(sector[24..]));
         return error;
     }
 }

@@ -30,13 +30,13 @@ public sealed record VolumeInfo(
     /// <summary>
     /// Whether the volume may be served to a guest: it is complete and legal, is not being removed, and has a valid slot and chain.
     /// </summary>
-    public bool IsUsable => MayGoOn && !Has(VolumeProblemKind.HalfMerged);
+    public bool IsUsable => MayStayActive && !Has(VolumeProblemKind.HalfMerged);
 
     /// <summary>
     /// Like <see cref="IsUsable"/>, for a guest that already uses the volume. It tolerates the half-merged tag, which an earlier release
     /// leaves behind after completing a merge.
     /// </summary>
-    public bool MayGoOn => Tags.IsUsable && Slot is { Legality: VolumeLegality.Legal } && Problems.All(problem => !PreventsUse(problem.Kind));
+    public bool MayStayActive => Tags.IsUsable && Slot is { Legality: VolumeLegality.Legal } && Problems.All(problem => !PreventsUse(problem.Kind));
 
     /// <summary>Why the volume is consistent only when read through its child; null if it can be used alone.</summary>
     public string? WhyNotAlone => Tags.PartOf is { } volume

@@ -83,17 +83,17 @@ public static class VolumeReference
         reference.Length >= ShortestPrefix && volume.Uuid != Guid.Empty && volume.Name.StartsWith(reference, StringComparison.OrdinalIgnoreCase);
 
     private static string List(ImmutableArray<VolumeInfo> volumes) =>
-        string.Join(", ", volumes.Take(ShownAtMost).Select(Tell))
+        string.Join(", ", volumes.Take(ShownAtMost).Select(Describe))
         + (volumes.Length > ShownAtMost ? $" and {volumes.Length - ShownAtMost} more" : "");
 
     /// <summary>
     /// Describes a volume by alias, size and creation time, since a UUID alone does not help a user choose between matches.
     /// </summary>
-    private static string Tell(VolumeInfo volume) => volume.Slot is not { } slot ? volume.Name
+    private static string Describe(VolumeInfo volume) => volume.Slot is not { } slot ? volume.Name
         : $"{volume.Name} ({(volume.Alias is { } alias ? $"'{alias}', " : "")}"
-            + $"{SizeText.Format(slot.CapacityBytes)}{Made(slot.CreatedUnixSeconds)})";
+            + $"{SizeText.Format(slot.CapacityBytes)}{CreatedText(slot.CreatedUnixSeconds)})";
 
-    private static string Made(long unixSeconds) => unixSeconds > 0 && unixSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+    private static string CreatedText(long unixSeconds) => unixSeconds > 0 && unixSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
         ? string.Create(CultureInfo.InvariantCulture, $", created {DateTimeOffset.FromUnixTimeSeconds(unixSeconds):yyyy-MM-dd HH:mm} UTC") : "";
 
     private static string Shown(string reference) => reference.Length <= 80 ? reference : reference[..80] + "…";

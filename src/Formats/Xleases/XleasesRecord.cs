@@ -22,7 +22,7 @@ public sealed record XleasesRecord(string Name, long OffsetBytes, bool IsUpdatin
     public static XleasesRecord Of(string name, int number) => new(name, XleasesLayout.LeaseOffsetBytes(number), false);
 
     /// <summary>A placeholder for a lease that cannot be indexed under its own name. It keeps the area from being reused.</summary>
-    public static XleasesRecord Keeping(int number) => new($"?{number}", XleasesLayout.LeaseOffsetBytes(number), IsUpdating: true);
+    public static XleasesRecord Placeholder(int number) => new($"?{number}", XleasesLayout.LeaseOffsetBytes(number), IsUpdating: true);
 
     public static bool CanName(string name) => name.Length > 0 && XleasesText.Fits(name, NameBytes);
 

@@ -6,7 +6,7 @@ namespace OvirtSpm.Guests.Attachments;
 /// <summary>Requests that the SPM record the resizes and internal snapshots that a manager's QEMU performs on attached images.</summary>
 sealed class AttachedSizes(AttachmentService disks)
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(3);
 
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<Guid, (long VirtualBytes, int Snapshots)> recorded = [];
@@ -48,12 +48,12 @@ sealed class AttachedSizes(AttachmentService disks)
         if (disks.List.Current(attachment)?.State == AttachmentState.Writer && host.Find(attachment.Volume) is { ReadOnly: false })
         {
             // Reload the volume's maximum size.
-            await host.Volumes.TurnAsync(attachment.Volume, LayerUse.Top);
-            watch.LookAnew();
+            await host.Volumes.SetUseAsync(attachment.Volume, LayerUse.Top);
+            watch.RefreshDisks();
             recorded[attachment.Volume] = sizes;
         }
     }
 
     async Task RecordAsync(Guid volume) =>
-        await host.Spm().AskAsync(new RefreshVolumeRequest { Volume = $"{volume}" }).WaitAsync(Patience, host.Clock);
+        await host.Spm().AskAsync(new RefreshVolumeRequest { Volume = $"{volume}" }).WaitAsync(RecordTimeout, host.Clock);
 }

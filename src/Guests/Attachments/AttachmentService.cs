@@ -19,7 +19,7 @@ sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList list)
 {
     /// <summary>The task of a guest that has just exited is settled within 9 s.</summary>
-    static readonly TimeSpan TaskPatience = TimeSpan.FromSeconds(15), PhasePatience = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan TaskTimeout = TimeSpan.FromSeconds(15), PhaseTimeout = TimeSpan.FromSeconds(1);
 
     public LiveHost Host => host;
 
@@ -63,7 +63,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             {
                 began = host.Clock.GetTimestamp();
             }
-            if (host.Clock.GetElapsedTime(began) > TaskPatience)
+            if (host.Clock.GetElapsedTime(began) > TaskTimeout)
             {
                 var why = marked?.Mark is { } mark ? LiveMarks.Describe(mark) : "a task is running on it. See 'spm task list'";
                 throw new Refusal(RefusalCode.Conflict, $"the disk cannot be attached now: {why}.") { Reason = LiveMarks.Busy };
@@ -112,7 +112,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         if (ReferenceEquals(list.Current(idle), idle))
         {
             await EndAsync(idle);
-            host.Log.Say($"volume {idle.Volume} was detached after {idle.Expiry?.IdleSeconds} s without use");
+            host.Log.Info($"volume {idle.Volume} was detached after {idle.Expiry?.IdleSeconds} s without use");
         }
     }
 
@@ -137,7 +137,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         try
         {
             return host.Guests.At(attachment.Guest).Watch?.Session is { } session
-                ? await session.MigrationAsync(waiting.Token).WaitAsync(PhasePatience, host.Clock) : null;
+                ? await session.MigrationAsync(waiting.Token).WaitAsync(PhaseTimeout, host.Clock) : null;
         }
         catch (Exception silent) when (silent is QmpSessionException or QmpCommandException or TimeoutException)
         {
@@ -281,8 +281,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         {
             throw Taken(AttachRequest.InUse, refused switch
             {
-                { Silence: { } silence } => $"its node does not respond ({silence}). Start it, and try again.",
-                { Code: RefusalCode.Invalid } or { IsUnknownThere: true } =>
+                { TransportError: { } silence } => $"its node does not respond ({silence}). Start it, and try again.",
+                { Code: RefusalCode.Invalid } or { IsUnknownRoute: true } =>
                     "it runs an earlier release. Upgrade it, or deactivate the disk there.",
                 _ => refused.Message,
             });

@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Attachments;
 /// </remarks>
 sealed class IncomingDisks(AttachmentService disks)
 {
-    static readonly TimeSpan Often = TimeSpan.FromMilliseconds(25), AskEvery = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(25), PhaseInterval = TimeSpan.FromMilliseconds(100);
     static readonly TimeSpan WorthReporting = TimeSpan.FromSeconds(5);
 
     readonly LiveHost host = disks.Host;
@@ -24,11 +24,11 @@ sealed class IncomingDisks(AttachmentService disks)
         var asking = Task.FromResult<MigrationPhase?>(null);
         var (askedAt, neededAt) = (host.Clock.GetTimestamp(), (long?)null);
         await StandByAsync(guest);
-        for (; Incoming(guest) is [var first, ..] incoming; await host.PauseAsync(Often))
+        for (; Incoming(guest) is [var first, ..] incoming; await host.PauseAsync(PollInterval))
         {
             // A QEMU whose write is held may not respond, so the answer is not awaited.
             var phase = asking.IsCompleted ? await asking : null;
-            if (asking.IsCompleted && host.Clock.GetElapsedTime(askedAt) >= AskEvery)
+            if (asking.IsCompleted && host.Clock.GetElapsedTime(askedAt) >= PhaseInterval)
             {
                 (asking, askedAt) = (disks.PhaseAsync(first), host.Clock.GetTimestamp());
             }
@@ -116,11 +116,11 @@ sealed class IncomingDisks(AttachmentService disks)
         using var held = await list.LockAsync(incoming.Select(one => one.Disk));
         foreach (var one in incoming.Where(one => list.Current(one) is { HasEnded: false }))
         {
-            await host.Volumes.TurnAsync(one.Volume, LayerUse.Top);
+            await host.Volumes.SetUseAsync(one.Volume, LayerUse.Top);
             list.Update([one], now => now with { State = AttachmentState.Writer, Peer = null, IsMigrating = false });
             granted.TryRemove(one.Start, out _);
-            host.Log.Say($"{one.User} has arrived; volume {one.Volume} is writable here");
+            host.Log.Info($"{one.User} has arrived; volume {one.Volume} is writable here");
         }
-        incoming.ForEach(one => host.Guests.At(one.Guest).Watch?.LookAnew());
+        incoming.ForEach(one => host.Guests.At(one.Guest).Watch?.RefreshDisks());
     }
 }

@@ -14,8 +14,8 @@ sealed class OutgoingDisks(AttachmentService disks)
     /// <summary>The refusal reason for a claim that will never be granted.</summary>
     public const string Stays = "GUEST_STAYS";
 
-    static readonly TimeSpan Often = TimeSpan.FromMilliseconds(50), Seldom = TimeSpan.FromMilliseconds(250);
-    static readonly TimeSpan ReleasePatience = TimeSpan.FromSeconds(3), LongestSwitch = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan FastPoll = TimeSpan.FromMilliseconds(50), SlowPoll = TimeSpan.FromMilliseconds(250);
+    static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(3), LongestSwitch = TimeSpan.FromSeconds(30);
 
     readonly LiveHost host = disks.Host;
     readonly AttachmentList list = disks.List;
@@ -40,9 +40,9 @@ sealed class OutgoingDisks(AttachmentService disks)
             throw Refusal.Conflict($"a task is running on {own.User}. Try again when 'spm task list' shows that it has finished.");
         }
         var phase = await disks.PhaseAsync(own);
-        for (var looks = 0; phase is null && own.IsLibvirt && looks < 10; looks++, phase = await disks.PhaseAsync(own))
+        for (var polls = 0; phase is null && own.IsLibvirt && polls < 10; polls++, phase = await disks.PhaseAsync(own))
         {
-            await host.PauseAsync(Seldom);
+            await host.PauseAsync(SlowPoll);
         }
         if (own.IsLibvirt && phase is not (MigrationPhase.Sending or MigrationPhase.Switching))
         {
@@ -93,9 +93,9 @@ sealed class OutgoingDisks(AttachmentService disks)
             }
         }
         for (var began = host.Clock.GetTimestamp();
-            attachments.Any(one => one.IsLeaving && list.Current(one) is not null) && host.Clock.GetElapsedTime(began) < ReleasePatience;)
+            attachments.Any(one => one.IsLeaving && list.Current(one) is not null) && host.Clock.GetElapsedTime(began) < ReleaseTimeout;)
         {
-            await host.PauseAsync(Often);
+            await host.PauseAsync(FastPoll);
         }
     }
 
@@ -133,7 +133,7 @@ sealed class OutgoingDisks(AttachmentService disks)
             {
                 await ConcludeAsync(one, runsHere || isLate || host.Find(one.Volume) is { HeldWrites: > 0 });
             }
-            await host.PauseAsync(isLate ? 4 * Seldom : yielded.Count > 0 || first.HasEnded ? Often : Seldom);
+            await host.PauseAsync(isLate ? 4 * SlowPoll : yielded.Count > 0 || first.HasEnded ? FastPoll : SlowPoll);
         }
     }
 
@@ -156,7 +156,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         {
             try
             {
-                await host.Volumes.TurnAsync(one.Volume, LayerUse.Yielded);
+                await host.Volumes.SetUseAsync(one.Volume, LayerUse.Yielded);
             }
             catch (Refusal cannotHold) when (cannotHold.Code == RefusalCode.Conflict)
             {
@@ -187,7 +187,7 @@ sealed class OutgoingDisks(AttachmentService disks)
             {
                 await disks.Peers.AskAsync(other, new PeerStep.GiveWay(yielded.Disk));
             }
-            catch (Refusal refused) when (refused.Silence is null)
+            catch (Refusal refused) when (refused.TransportError is null)
             {
                 await (refused.Reason == AttachRequest.InUse ? disks.LoseAsync([yielded], "it runs on the destination")
                     : Task.CompletedTask);
@@ -202,10 +202,10 @@ sealed class OutgoingDisks(AttachmentService disks)
         list.Update(yielded, one => one.State == AttachmentState.Yielded ? one with { Peer = host.Id } : one);
         foreach (var one in yielded.Where(one => list.Current(one)?.State == AttachmentState.Yielded))
         {
-            await host.Volumes.TurnAsync(one.Volume, LayerUse.Top);
+            await host.Volumes.SetUseAsync(one.Volume, LayerUse.Top);
             list.Update([one], now => now with { State = AttachmentState.Writer, Peer = null, IsMigrating = false });
-            host.Log.Say($"the migration of {one.User} failed; volume {one.Volume} is writable here again");
-            host.Guests.At(one.Guest).Watch?.LookAnew();
+            host.Log.Info($"the migration of {one.User} failed; volume {one.Volume} is writable here again");
+            host.Guests.At(one.Guest).Watch?.RefreshDisks();
         }
     }
 }

@@ -19,7 +19,7 @@ sealed class Peers(LiveHost host)
     public async Task<(string? Name, string Called)> NameAsync(int id)
     {
         var name = (await host.Membership.ReadRecordAsync(id))?.Name;
-        return (name, KnownHost.Call(id, name));
+        return (name, KnownHost.Label(id, name));
     }
 
     public async Task AskAsync(int id, PeerStep step)

@@ -64,12 +64,12 @@ static class BackupSet
         return catalog.ChainOf(wanted).Select(link => link.File);
     }
 
-    static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> isMeant)
+    static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> matches)
     {
         var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
         var found = files.Where(file => File.Exists(BackupManifest.PathOf(file))).Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
         var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
-        return found.FindAll(one => isMeant(one.Manifest)) switch
+        return found.FindAll(one => matches(one.Manifest)) switch
         {
             [var only] => only,
             [] when found is [] => throw Refusal.NotFound(

@@ -53,7 +53,7 @@ sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks)
             if (start.IsWanted)
             {
                 await Virsh.RunAsync("start", $"{start.Domain.Uuid}");
-                host.Log.Say($"started guest '{start.Domain.Name}', which was waiting for this node");
+                host.Log.Info($"started guest '{start.Domain.Name}', which was waiting for this node");
             }
         }
         catch (Refusal refused)

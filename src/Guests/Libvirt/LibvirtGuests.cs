@@ -19,7 +19,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
 
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
     static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(30), MigrateNoteLasts = TimeSpan.FromMinutes(10);
-    static readonly TimeSpan EditPatience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan EditTimeout = TimeSpan.FromSeconds(10);
 
     readonly LiveHost host = disks.Host;
     readonly DomainEditor editor = new(disks.Host, poolDisks);
@@ -76,7 +76,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
                     await managed.ReleaseAsync([attachment]);
                     throw;
                 }
-                Watch(attachment.Guest, domain.Name).LookNow();
+                Watch(attachment.Guest, domain.Name).PollNow();
             }, AdoptAsync);
         }
         finally
@@ -109,7 +109,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         await (request.Guest is { } domain ? AdoptAsync(domain, request.GuestName, top) : Task.CompletedTask);
         try
         {
-            await editor.RelinkAsync(top, all).WaitAsync(EditPatience, host.Clock);
+            await editor.RelinkAsync(top, all).WaitAsync(EditTimeout, host.Clock);
         }
         catch (Exception failed) when (failed is Refusal or TimeoutException or UnauthorizedAccessException)
         {
@@ -138,7 +138,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         try
         {
             await (LibvirtAddress.DomainOf(guest) is { } domain ? editor.RestoreAsync(domain) : Task.CompletedTask)
-                .WaitAsync(EditPatience, host.Clock);
+                .WaitAsync(EditTimeout, host.Clock);
             disks.PruneLinks();
         }
         catch (Exception failed) when (failed is Refusal or TimeoutException)
@@ -222,7 +222,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
             disks.List.Put(new Attachment(id, top.Uuid, guest, AttachmentState.Writer) { GuestName = name, Link = link });
             others.ForEach(disks.List.Remove);
         }
-        Watch(guest, name ?? $"{domain}").LookAnew();
+        Watch(guest, name ?? $"{domain}").RefreshDisks();
     }
 
     void Admit(IEnumerable<VolumeInfo> volumes) =>
@@ -307,7 +307,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         {
             return;
         }
-        open = [.. (await session.LookAsync(null, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
+        open = [.. (await session.PollAsync(null, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
         foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
         {
             if (DiskLookup.TryFind(one.Disk, all) is { } top && open.Contains(top.Uuid))
@@ -316,7 +316,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
                 continue;
             }
             await disks.DetachAsync(one);
-            host.Guests.At(guest).Watch?.LookAnew();
+            host.Guests.At(guest).Watch?.RefreshDisks();
         }
     }
 

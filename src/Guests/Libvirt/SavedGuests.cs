@@ -20,7 +20,7 @@ sealed class SavedGuests(LiveHost host, string folder)
 
     readonly Lock gate = new();
 
-    XNamespace Namespace => NamespacePrefix + host.Membership.Ground.Uuid;
+    XNamespace Namespace => NamespacePrefix + host.Membership.ControlArea.Uuid;
 
     /// <summary>Called before a starting guest's disks are attached.</summary>
     public void Begin(DomainXml domain) => Update(domain.Uuid, last =>

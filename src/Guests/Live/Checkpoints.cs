@@ -27,7 +27,7 @@ static class Checkpoints
     /// </summary>
     public static IEnumerable<QmpAction> Carry(OpenImage from, OpenImage to)
     {
-        foreach (var bitmap in from.Bitmaps.Where(bitmap => bitmap.IsWhole && from.SizeBytes == to.SizeBytes))
+        foreach (var bitmap in from.Bitmaps.Where(bitmap => bitmap.IsComplete && from.SizeBytes == to.SizeBytes))
         {
             if (to.Bitmaps.All(there => there.Name != bitmap.Name))
             {
@@ -45,7 +45,7 @@ static class Checkpoints
     /// <param name="chain">The top first.</param>
     public static Task GatherAsync(GuestOrders orders, IReadOnlyList<OpenImage> chain) =>
         chain is [var top, var below, ..] && top.Node.StartsWith("libvirt-", StringComparison.Ordinal) && top.Bitmaps.Count > 0
-            ? orders.TransactAsync(Carry(below with { Bitmaps = [.. below.Bitmaps.Where(old => top.Bitmaps.Any(bitmap => bitmap.Name == old.Name && bitmap.IsWhole))] }, top))
+            ? orders.TransactAsync(Carry(below with { Bitmaps = [.. below.Bitmaps.Where(old => top.Bitmaps.Any(bitmap => bitmap.Name == old.Name && bitmap.IsComplete))] }, top))
             : Task.CompletedTask;
 
     public static QmpAction Merge(OpenImage from, string name, string node, string target) =>
@@ -58,7 +58,7 @@ static class Checkpoints
     public static async Task HandOverAsync(GuestOrders orders, OpenImage from, OpenImage to)
     {
         // The target's own checkpoints have marked all copied data as dirty, so they are replaced.
-        bool IsStale(DirtyBitmap there) => Checkpoint.Of(there) is not null || !there.IsWhole && from.Bitmaps.Any(bitmap => bitmap.Name == there.Name && bitmap.IsWhole);
+        bool IsStale(DirtyBitmap there) => Checkpoint.Of(there) is not null || !there.IsComplete && from.Bitmaps.Any(bitmap => bitmap.Name == there.Name && bitmap.IsComplete);
         await RemoveAsync(orders, to, IsStale);
         await orders.TransactAsync(Carry(from, to with { Bitmaps = [.. to.Bitmaps.Where(there => !IsStale(there))] }));
     }
@@ -66,7 +66,7 @@ static class Checkpoints
     /// <summary>
     /// Whether a QEMU crash has left a checkpoint's bitmap inconsistent. QEMU refuses to resize an image that has such a bitmap.
     /// </summary>
-    public static bool IsBroken(DirtyBitmap bitmap) => !bitmap.IsWhole && Checkpoint.Of(bitmap) is not null;
+    public static bool IsBroken(DirtyBitmap bitmap) => !bitmap.IsComplete && Checkpoint.Of(bitmap) is not null;
 
     public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) => RemoveAsync(orders, image, IsBroken);
 

@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Live;
 sealed class GuestSearch(LiveHost host)
 {
     /// <summary>Longer than the 5 s within which a watch reconnects.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(8), LookAgain = TimeSpan.FromMilliseconds(50);
+    static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(8), PollInterval = TimeSpan.FromMilliseconds(50);
 
     public async Task<LiveGuest> NamedAsync(string name)
     {
@@ -60,9 +60,9 @@ sealed class GuestSearch(LiveHost host)
     async Task<bool> HasOpenAsync(GuestWatch watch, IReadOnlyList<Guid> volumes)
     {
         // A guest that has just started may not be connected yet.
-        for (var looks = 0; !watch.State.Connected && looks < 20; looks++)
+        for (var polls = 0; !watch.State.Connected && polls < 20; polls++)
         {
-            await host.PauseAsync(LookAgain);
+            await host.PauseAsync(PollInterval);
         }
         return watch.State.Files.Any(file => host.VolumeAt(file) is { } volume && volumes.Contains(volume));
     }
@@ -81,13 +81,13 @@ sealed class GuestSearch(LiveHost host)
                 + "Use that manager, or give the node a second socket with 'spm guest watch'.");
         }
         var listens = false;
-        for (var began = host.Clock.GetTimestamp(); host.Clock.GetElapsedTime(began) < Patience; await host.PauseAsync(LookAgain))
+        for (var began = host.Clock.GetTimestamp(); host.Clock.GetElapsedTime(began) < ConnectTimeout; await host.PauseAsync(PollInterval))
         {
             try
             {
                 if (watch.Orders is { } orders)
                 {
-                    await orders.RunStatusAsync().WaitAsync(Patience, host.Clock);
+                    await orders.RunStatusAsync().WaitAsync(ConnectTimeout, host.Clock);
                     return new LiveGuest(host, asked, watch, orders);
                 }
                 // Probe a QMP socket only once, because a hung QEMU's listen backlog holds only a few connections.
@@ -117,7 +117,7 @@ sealed class GuestSearch(LiveHost host)
             return host.Guests.At(qmp).Watch is not null;
         }
         // Wait briefly: a killed QEMU closes its connections a moment before its listening socket.
-        await host.PauseAsync(LookAgain);
+        await host.PauseAsync(PollInterval);
         try
         {
             await using var connection = await host.Connect(qmp).ConnectAsync(host.Ending);

@@ -26,7 +26,7 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     /// <summary>The image UUIDs of the disks that the task deactivates if their guest exits.</summary>
     public IReadOnlyList<Guid> Images { get; init; } = [];
 
-    public GuestProgress Told { get; set; } = new(note.Guest);
+    public GuestProgress Status { get; set; } = new(note.Guest);
 
     public double Progress { get; set => field = Math.Max(field, Math.Min(value, 1)); }
 
@@ -41,7 +41,7 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     public bool IsFinished => isFinished;
 
     /// <summary>The timestamp at which a client last polled the task.</summary>
-    public long AskedAt { get; set; }
+    public long PolledAt { get; set; }
 
     public Task<TaskReply> Ended => ended.Task;
 
@@ -49,10 +49,10 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
 
     public void Finish() => isFinished = true;
 
-    public void Waits(string? why) => Told = Told with { Waits = why };
+    public void Waits(string? why) => Status = Status with { Waits = why };
 
     /// <exception cref="IOException">The state was not saved; the caller must not perform the step.</exception>
-    public void Keep(TaskNote next)
+    public void Save(TaskNote next)
     {
         notes.Write(next);
         Note = next;
@@ -61,11 +61,11 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     /// <summary>
     /// Records a step that has already happened. Write errors are ignored, so that a full disk cannot keep the task from finishing.
     /// </summary>
-    public void Remember(TaskNote next)
+    public void SaveBestEffort(TaskNote next)
     {
         try
         {
-            Keep(next);
+            Save(next);
         }
         catch (IOException)
         {
@@ -74,11 +74,11 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     }
 
     public TaskReply Reply() => Ended.IsCompleted ? Ended.Result
-        : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true, Guest: Told);
+        : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true, Guest: Status);
 
     public void End(VolumeReply? result, Refusal? why)
     {
-        var last = Reply() with { CanCancel = false, Guest = Told with { Waits = null, Exports = null } };
+        var last = Reply() with { CanCancel = false, Guest = Status with { Waits = null, Exports = null } };
         // Clients retry on the other reasons, which is safe only before a task has started.
         var reason = why?.Reason is Defects.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }

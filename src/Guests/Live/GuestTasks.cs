@@ -71,7 +71,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     public async Task<TaskReply> GetAsync(string task, TimeSpan wait)
     {
         var found = Find(task);
-        found.AskedAt = host.Clock.GetTimestamp();
+        found.PolledAt = host.Clock.GetTimestamp();
         await Task.WhenAny(found.Ended, host.PauseAsync(wait < LongestWait ? wait : LongestWait));
         return found.Reply();
     }
@@ -108,14 +108,14 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
                 PeerStep.Receive asked => Arrivals.ReceiveAsync(asked),
                 PeerStep.Keep asked => Arrivals.KeepAsync(asked.Task),
                 PeerStep.Conclude asked => Arrivals.ConcludeAsync(asked.Task, asked.Moved),
-                PeerStep.Look asked => source.LookAsync(asked.Disks),
+                PeerStep.Look asked => source.QueryAsync(asked.Disks),
                 PeerStep.Send asked => source.SendAsync(asked),
                 PeerStep.Abort asked => source.AbortAsync(asked),
                 PeerStep.Yield asked => source.YieldAsync(asked),
                 _ => throw new InvalidOperationException("a closed set of steps"),
             };
             await doing;
-            return doing is Task<PeerReply> told ? await told : new PeerReply();
+            return doing is Task<PeerReply> reply ? await reply : new PeerReply();
         }
         catch (QmpCommandException refused)
         {
@@ -138,7 +138,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             }
             tasks[note.Task] = task;
         }
-        host.Log.Say($"task {note.Task} ({note.Kind}) was interrupted and is resuming");
+        host.Log.Info($"task {note.Task} ({note.Kind}) was interrupted and is resuming");
         _ = EndAsync(task, () => new TaskRun(host, task).SettleAsync());
     }
 
@@ -188,7 +188,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     {
         VolumeChange? change = asked switch
         {
-            GuestWork.Snapshot snapshot => new VolumeChange.Freeze(snapshot.Name),
+            GuestWork.Snapshot snapshot => new VolumeChange.CreateSnapshot(snapshot.Name),
             GuestWork.Merge => new VolumeChange.Merge(),
             GuestWork.Resize resize => new VolumeChange.Resize(resize.VirtualSizeBytes),
             _ => null,

@@ -6,7 +6,7 @@ interface IGuestControl
     /// <summary>
     /// G2: whether jobs stop in the "pending" state before they switch. If not, the guest is paused while the commit decision is recorded.
     /// </summary>
-    bool WaitsForVerdict { get; }
+    bool WaitsForDecision { get; }
 
     /// <exception cref="Refusal">The guest has no agent, or the agent refused.</exception>
     /// <exception cref="IOException">The agent failed; the guest may be frozen nevertheless.</exception>

@@ -50,7 +50,7 @@ interface ILiveVolumes
     Task HoldWritesAsync(Guid volume);
 
     /// <summary>Changes the access mode of a volume in a running guest's chain.</summary>
-    Task TurnAsync(Guid volume, LayerUse use);
+    Task SetUseAsync(Guid volume, LayerUse use);
 
     /// <summary>Deactivates one volume that a running guest has closed. Its parents stay active.</summary>
     Task CloseAsync(Guid volume, Guid? formerChild = null);

@@ -13,9 +13,9 @@ sealed record LiveHost(
     Membership Membership, ILiveVolumes Volumes, Func<IReadOnlyList<ActiveVolumeReply>> Active, GuestService Guests, Func<INodeService> Node, Func<LeaderRoute> Leader,
     Func<string, IPeerNode> PeerAt, Func<string, IQmpTransport> Connect, TaskNotes Notes, TimeProvider Clock, ILogger Log)
 {
-    static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(300);
+    static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(300);
 
-    readonly DecisionStore verdicts = new(Membership.Ground);
+    readonly DecisionStore decisions = new(Membership.ControlArea);
 
     public int Id => Membership.Identity.HostId;
 
@@ -43,7 +43,7 @@ sealed record LiveHost(
     {
         LeaderRoute.Here here => here.Pool,
         LeaderRoute.There there => PeerAt(there.Url),
-        var nobody => throw Refusal.NotLeader(((LeaderRoute.Nobody)nobody).Why),
+        var none => throw Refusal.NotLeader(((LeaderRoute.None)none).Why),
     };
 
     /// <summary>
@@ -52,7 +52,7 @@ sealed record LiveHost(
     public async Task AskSpmAsync(GuestTask task, LiveStep step)
     {
         DiagnosticLog.Tasks.Debug($"requesting step {step.GetType().Name} from the SPM");
-        for (step = step with { Task = task.Id, Devices = Volumes.Devices }; ; await PauseAsync(AskAgainAfter))
+        for (step = step with { Task = task.Id, Devices = Volumes.Devices }; ; await PauseAsync(RetryDelay))
         {
             try
             {
@@ -65,18 +65,18 @@ sealed record LiveHost(
                 task.Waits(unsure.Reason == FailoverReasons.Interim ? unsure.Message : "no SPM is responding.");
             }
         }
-        static bool IsTransient(Refusal refusal) => refusal.Silence is not null
+        static bool IsTransient(Refusal refusal) => refusal.TransportError is not null
             || refusal is { Code: RefusalCode.NotLeader or RefusalCode.OutcomeUnknown } or { Reason: FailoverReasons.NoSpm };
     }
 
-    public Task<bool> IsDecidedAsync(GuestTask task) => verdicts.HasAsync(Id, task.Operation);
+    public Task<bool> IsDecidedAsync(GuestTask task) => decisions.HasAsync(Id, task.Operation);
 
     /// <summary>G2: records or retracts the commit decision.</summary>
     public Task DecideAsync(GuestTask task, bool isDecided)
     {
         Ending.ThrowIfCancellationRequested();
         DiagnosticLog.Tasks.Debug($"{(isDecided ? "recording" : "clearing")} the commit decision");
-        return verdicts.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
+        return decisions.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ sealed record LiveHost(
         var all = await Volumes.ReadAsync();
         var open = all.Where(volume => volume.Mark?.Host == Id).Select(volume => volume.Mark!.Operation).ToHashSet();
         var isSure = !all.Any(volume => volume.Has(VolumeProblemKind.UnreadableSlot));
-        await verdicts.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)), mayBeLost: isSure && open.Count == 0);
+        await decisions.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)), mayBeLost: isSure && open.Count == 0);
     }
 
     /// <summary>Fails if a live host has not announced support for marks, because it could activate a marked volume.</summary>
@@ -96,11 +96,11 @@ sealed record LiveHost(
     {
         foreach (var host in (await Node().HostsAsync()).Where(host => host is { State: "live", Url.Length: > 0 } && host.HostId != Id))
         {
-            for (var looks = 0; !await verdicts.IsWrittenAsync(host.HostId, host.Generation); looks++)
+            for (var polls = 0; !await decisions.IsWrittenAsync(host.HostId, host.Generation); polls++)
             {
                 // A host that has just joined announces its support shortly.
-                await PauseAsync(AskAgainAfter);
-                if (looks == 10)
+                await PauseAsync(RetryDelay);
+                if (polls == 10)
                 {
                     throw Refusal.Conflict($"host '{host.Name}' runs a version that does not support operations on running guests. "
                         + "Upgrade it, or stop its node; nothing was changed.");
@@ -113,7 +113,7 @@ sealed record LiveHost(
     /// <returns>Why a switch could block now; null if it is safe.</returns>
     public string? WhyNoSwitch(IEnumerable<Guid> disks) =>
         !Membership.IsValid ? "this node does not hold its host id."
-        : Leader() is LeaderRoute.Nobody nobody ? nobody.Why
+        : Leader() is LeaderRoute.None none ? none.Why
         : disks.Any(disk => Find(disk) is { HeldWrites: > 0 }) ? "guest writes are waiting for space."
         : null;
 
@@ -121,19 +121,19 @@ sealed record LiveHost(
     public async Task AwaitSpmAsync()
     {
         var began = Clock.GetTimestamp();
-        while (Membership.IsValid && Leader() is LeaderRoute.Nobody && Clock.GetElapsedTime(began) < Membership.Timing.Expiry)
+        while (Membership.IsValid && Leader() is LeaderRoute.None && Clock.GetElapsedTime(began) < Membership.Timing.Expiry)
         {
-            await PauseAsync(AskAgainAfter);
+            await PauseAsync(RetryDelay);
         }
     }
 
     /// <exception cref="Refusal">Switching did not become safe within about 2 s, which is enough for a normal extend.</exception>
-    public async Task AwaitCalmAsync(IReadOnlyList<Guid> disks, bool isFrozen = false)
+    public async Task AwaitSwitchableAsync(IReadOnlyList<Guid> disks, bool isFrozen = false)
     {
         await (isFrozen ? Task.CompletedTask : AwaitSpmAsync());
-        for (var looks = 0; WhyNoSwitch(disks) is { } why; looks++)
+        for (var polls = 0; WhyNoSwitch(disks) is { } why; polls++)
         {
-            if (looks == 100)
+            if (polls == 100)
             {
                 throw Refusal.Unavailable($"{why} Nothing was changed; try again.");
             }

@@ -5,11 +5,11 @@ namespace OvirtSpm.Guests.Live;
 sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
 {
     /// <summary>Short, because the guest is paused during this wait.</summary>
-    static readonly TimeSpan QuitPatience = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan QuitTimeout = TimeSpan.FromSeconds(2);
 
     readonly GuestSearch search = new(host);
 
-    public async Task<PeerReply> LookAsync(IReadOnlyList<Guid> disks)
+    public async Task<PeerReply> QueryAsync(IReadOnlyList<Guid> disks)
     {
         var guest = await search.WithAsync(disks) ?? throw Unwatched;
         var (status, progress, error) = await guest.Orders.MigrationAsync();
@@ -27,7 +27,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
             throw Refusal.Conflict($"guest '{guest.Name}' and the QEMU that is waiting for it have different disks. "
                 + "Run 'spm guest migrate-prepare' again, for all of them.");
         }
-        if (!(await guest.ControlAsync()).WaitsForVerdict || asked.Disks.Any(disk => host.Find(disk) is { Exclusive: true }))
+        if (!(await guest.ControlAsync()).WaitsForDecision || asked.Disks.Any(disk => host.Find(disk) is { Exclusive: true }))
         {
             throw Refusal.Unsupported($"guest '{guest.Name}' is managed by libvirt, which must migrate it itself, "
                 + "or it has a disk that is active with --exclusive.");
@@ -66,7 +66,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
         if (guest is not null && asked.Quit)
         {
             // Quit before deactivating: QEMU flushes its disks before it replies, and would wait for closed sockets to reappear.
-            await Task.WhenAny(guest.Orders.RunAsync("quit"), host.PauseAsync(QuitPatience));
+            await Task.WhenAny(guest.Orders.RunAsync("quit"), host.PauseAsync(QuitTimeout));
         }
         foreach (var disk in disks)
         {
@@ -88,9 +88,9 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
     /// </summary>
     async Task<string> StatusAsync(LiveGuest guest)
     {
-        for (var looks = 0; ; looks++)
+        for (var polls = 0; ; polls++)
         {
-            if (await guest.Orders.RunStatusAsync() is var status && (status != "finish-migrate" || looks == 1000))
+            if (await guest.Orders.RunStatusAsync() is var status && (status != "finish-migrate" || polls == 1000))
             {
                 return status;
             }

@@ -13,16 +13,16 @@ sealed class MoveArrivals(LiveHost host)
     /// If the source node has not concluded the move after this time and no program has the target open, the commit decision determines the
     /// outcome.
     /// </summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
-    readonly SemaphoreSlim alone = new(1);
+    readonly SemaphoreSlim mutex = new(1);
     readonly ConcurrentDictionary<string, GuestTask> open = [];
 
     public bool Has(ulong operation) => open.Values.Any(task => task.Operation == operation);
 
     /// <summary>Returns the task for an arrival, creating it if necessary, as for a mark found after a restart.</summary>
     public GuestTask Adopt(string id, Guid volume) =>
-        open.GetOrAdd(id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { AskedAt = host.Clock.GetTimestamp() });
+        open.GetOrAdd(id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { PolledAt = host.Clock.GetTimestamp() });
 
     public async Task<PeerReply> ReceiveAsync(PeerStep.Receive asked)
     {
@@ -30,23 +30,23 @@ sealed class MoveArrivals(LiveHost host)
         {
             throw Refusal.Invalid("'task' is not a task id of this host.");
         }
-        await host.AwaitCalmAsync([]);
+        await host.AwaitSwitchableAsync([]);
         await host.RefuseOlderHostsAsync();
         await host.AskSpmAsync(Adopt(asked.Task, asked.Volume.Volume), asked.Volume);
-        Adopt(asked.Task, asked.Volume.Volume).AskedAt = host.Clock.GetTimestamp();
+        Adopt(asked.Task, asked.Volume.Volume).PolledAt = host.Clock.GetTimestamp();
         var all = await host.Volumes.ReadAsync();
         var chain = SnapshotList.ChainOf(VolumeLookup.Find($"{asked.Volume.Volume}", all), all);
         if (chain[0].Parent != asked.Volume.Parent.GetValueOrDefault())
         {
             throw Refusal.Conflict("the SPM of the target domain runs an earlier release, which cannot receive snapshots. Upgrade it.");
         }
-        await AloneAsync(() => OpenAsync(chain, asked.IsManaged ? DataRoute.Managed : DataRoute.Default));
+        await SerializedAsync(() => OpenAsync(chain, asked.IsManaged ? DataRoute.Managed : DataRoute.Default));
         var layers = chain.Select(host.Volumes.Present).Select(layer => asked.IsManaged ? host.Links.Expose(layer) : layer)
             .Select(layer => new PeerLayer(layer.Path, layer.IsDevice, layer.IsFile)).ToList();
         return new PeerReply(layers[0].Path, layers[0].IsDevice, layers[0].IsFile, Below: layers[1..]);
     }
 
-    public Task KeepAsync(string id) => AloneAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
+    public Task KeepAsync(string id) => SerializedAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
         ? host.DecideAsync(task, true) : throw Refusal.Conflict("the target of the move is no longer active."));
 
     public async Task ConcludeAsync(string id, bool hasMoved)
@@ -60,13 +60,13 @@ sealed class MoveArrivals(LiveHost host)
     /// <summary>Concludes finished and abandoned arrivals. Called about once a second.</summary>
     public async Task TendAsync()
     {
-        foreach (var task in open.Values.Where(task => task.IsFinished || host.Clock.GetElapsedTime(task.AskedAt) > Patience))
+        foreach (var task in open.Values.Where(task => task.IsFinished || host.Clock.GetElapsedTime(task.PolledAt) > IdleTimeout))
         {
             if (task.IsFinished || !await host.Volumes.IsOpenAsync(task.Note.Disks[0]))
             {
                 await EndAsync(task, mayStay: true);
             }
-            task.AskedAt = host.Clock.GetTimestamp();
+            task.PolledAt = host.Clock.GetTimestamp();
         }
     }
 
@@ -77,7 +77,7 @@ sealed class MoveArrivals(LiveHost host)
         if (chain is [_, var parent, ..] && !(await host.Volumes.DisksAsync()).Contains(parent.Uuid))
         {
             await host.Volumes.AttachAsync(parent.Uuid, readOnly: true, incoming: false, route);
-            await host.Volumes.TurnAsync(parent.Uuid, LayerUse.Below);
+            await host.Volumes.SetUseAsync(parent.Uuid, LayerUse.Below);
         }
     }
 
@@ -93,7 +93,7 @@ sealed class MoveArrivals(LiveHost host)
 
     async Task EndAsync(GuestTask task, bool mayStay)
     {
-        await AloneAsync(async () =>
+        await SerializedAsync(async () =>
         {
             var all = await host.Volumes.ReadAsync();
             // Roll back only a marked volume: without the mark, it is an ordinary disk that may be in use.
@@ -107,23 +107,23 @@ sealed class MoveArrivals(LiveHost host)
             task.Finish();
         });
         await host.AskSpmAsync(task, new LiveStep.End(LiveEnding.Settled));
-        await AloneAsync(() => open.TryRemove(task.Id, out _) ? host.DecideAsync(task, false) : Task.CompletedTask);
+        await SerializedAsync(() => open.TryRemove(task.Id, out _) ? host.DecideAsync(task, false) : Task.CompletedTask);
         foreach (var (_, watch) in host.Guests.Watches())
         {
-            watch.LookNow();
+            watch.PollNow();
         }
     }
 
-    async Task AloneAsync(Func<Task> step)
+    async Task SerializedAsync(Func<Task> step)
     {
-        await alone.WaitAsync();
+        await mutex.WaitAsync();
         try
         {
             await step();
         }
         finally
         {
-            alone.Release();
+            mutex.Release();
         }
     }
 }

@@ -3,7 +3,7 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>Changes a guest's backing chains directly over QMP, for guests whose chains no manager tracks.</summary>
 sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
 {
-    public bool WaitsForVerdict => true;
+    public bool WaitsForDecision => true;
 
     public async Task FreezeAsync(bool frozen)
     {

@@ -3,23 +3,23 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>Freezes a guest's file systems around a point-in-time operation, and thaws them even if it fails.</summary>
 static class Quiescence
 {
-    const int MostThaws = 30;
+    const int MaxThawAttempts = 30;
 
-    public static string Checked(string? wish) => (wish ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
+    public static string Checked(string? mode) => (mode ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
         : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
 
     /// <param name="last">Runs after the freeze, immediately before <paramref name="moment"/>.</param>
-    public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string wish, Func<Task> moment, Func<Task>? last = null)
+    public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string mode, Func<Task> moment, Func<Task>? last = null)
     {
         try
         {
             await host.AwaitSpmAsync();
-            var isFrozen = wish != "off" && await FreezeAsync(task, control, wish);
-            await host.AwaitCalmAsync(task.Note.Disks, isFrozen);
+            var isFrozen = mode != "off" && await FreezeAsync(task, control, mode);
+            await host.AwaitSwitchableAsync(task.Note.Disks, isFrozen);
             await (last?.Invoke() ?? Task.CompletedTask);
             var began = host.Clock.GetTimestamp();
             await moment();
-            task.Told = task.Told with { Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
+            task.Status = task.Status with { Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
         }
         finally
         {
@@ -28,7 +28,7 @@ static class Quiescence
     }
 
     /// <summary>
-    /// Retries the thaw every second: indefinitely while the guest is paused, and <see cref="MostThaws"/> times while it runs.
+    /// Retries the thaw every second: indefinitely while the guest is paused, and <see cref="MaxThawAttempts"/> times while it runs.
     /// </summary>
     public static async Task ThawAsync(LiveHost host, GuestTask task, LiveGuest guest)
     {
@@ -36,10 +36,10 @@ static class Quiescence
         {
             task.Waits($"guest '{guest.Name}' may still be frozen: {why}.");
             attempts += await guest.Orders.RunStatusAsync() == "running" ? 1 : 0;
-            if (attempts == MostThaws || task.IsCancelled)
+            if (attempts == MaxThawAttempts || task.IsCancelled)
             {
-                task.Told = task.Told with { Remark = $"{task.Told.Waits} Send guest-fsfreeze-thaw to its agent." };
-                host.Log.Warn(task.Told.Remark);
+                task.Status = task.Status with { Remark = $"{task.Status.Waits} Send guest-fsfreeze-thaw to its agent." };
+                host.Log.Warn(task.Status.Remark);
                 return;
             }
         }
@@ -53,7 +53,7 @@ static class Quiescence
             if (task.Note.MustThaw)
             {
                 await control.FreezeAsync(false);
-                task.Remember(task.Note with { MustThaw = false });
+                task.SaveBestEffort(task.Note with { MustThaw = false });
             }
             return null;
         }
@@ -63,9 +63,9 @@ static class Quiescence
         }
     }
 
-    static async Task<bool> FreezeAsync(GuestTask task, IGuestControl control, string wish)
+    static async Task<bool> FreezeAsync(GuestTask task, IGuestControl control, string mode)
     {
-        task.Keep(task.Note with { MustThaw = true });
+        task.Save(task.Note with { MustThaw = true });
         try
         {
             await control.FreezeAsync(true);
@@ -73,8 +73,8 @@ static class Quiescence
         }
         catch (Exception failed) when (failed is IOException or Refusal)
         {
-            task.Remember(task.Note with { MustThaw = failed is IOException });
-            return wish == "must" ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
+            task.SaveBestEffort(task.Note with { MustThaw = failed is IOException });
+            return mode == "must" ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
         }
     }
 }

@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Live;
 /// <param name="other">The target domain's node on this host.</param>
 sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(200);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <exception cref="Refusal">With <see cref="RefusalCode.Conflict"/> if the disk can move only without its snapshots.</exception>
     public async Task CopyAsync(LiveDisk disk)
@@ -18,13 +18,13 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         var request = new ReplicaRequest(
             DomainTransfer.SpmOf(host.Node().Status()), disk.Volumes[1].Name, new RequestIds(0, Guid.NewGuid()).Next());
         var peer = task.Note.Peer! with { Copy = request.Request, Snapshots = snapshots.ConvertAll(layer => layer.Uuid) };
-        task.Keep(task.Note with { Peer = peer });
+        task.Save(task.Note with { Peer = peer });
         task.Waits("the volumes below the disk are being copied.");
         using var cancelled = new CancellationTokenSource();
         var copying = DomainTransfer.RunAsync(host.Spm(), other, request, new Progress<double>(), cancelled.Token);
         while (!copying.IsCompleted && !task.IsCancelled)
         {
-            await Task.WhenAny(copying, Task.Delay(LookInterval, host.Clock));
+            await Task.WhenAny(copying, Task.Delay(PollInterval, host.Clock));
             host.Ending.ThrowIfCancellationRequested();
         }
         await cancelled.CancelAsync();
@@ -36,9 +36,9 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         {
             // The task reports its own cancellation.
         }
-        catch (Refusal old) when (old.IsUnknownThere || old.Code == RefusalCode.Unsupported)
+        catch (Refusal old) when (old.IsUnknownRoute || old.Code == RefusalCode.Unsupported)
         {
-            throw Refusal.Conflict(old.IsUnknownThere ? "a node of the target domain runs an earlier release." : old.Message);
+            throw Refusal.Conflict(old.IsUnknownRoute ? "a node of the target domain runs an earlier release." : old.Message);
         }
     }
 

@@ -10,12 +10,12 @@ namespace OvirtSpm.Guests.Live;
 /// <param name="hasGuests">Whether the node has resumed watching the guests that it had before its restart.</param>
 sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
 {
-    const int MostAttempts = 5;
+    const int MaxAttempts = 5;
 
     static readonly TimeSpan Often = TimeSpan.FromMilliseconds(100), Seldom = TimeSpan.FromSeconds(1);
 
     /// <summary>Longer than the 9 s within which the SPM concludes an operation whose volumes no host has active.</summary>
-    static readonly TimeSpan ActivationPatience = TimeSpan.FromSeconds(15);
+    static readonly TimeSpan ActivationTimeout = TimeSpan.FromSeconds(15);
 
     readonly Dictionary<Guid, long> checkedSizes = [];
     ulong announced;
@@ -24,7 +24,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     public async Task RunAsync(CancellationToken ending)
     {
         host.Ending = ending;
-        for (var said = ""; !ending.IsCancellationRequested; await Pause.ForAsync(announced == 0 ? Often : Seldom, host.Clock, ending))
+        for (var lastError = ""; !ending.IsCancellationRequested; await Pause.ForAsync(announced == 0 ? Often : Seldom, host.Clock, ending))
         {
             try
             {
@@ -36,9 +36,9 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             catch (Exception later) when (!ending.IsCancellationRequested)
             {
                 Defects.Note(later, "resuming guest tasks");
-                if (later.Message != said)
+                if (later.Message != lastError)
                 {
-                    host.Log.Warn($"interrupted guest operations cannot be resumed yet: {said = later.Message}");
+                    host.Log.Warn($"interrupted guest operations cannot be resumed yet: {lastError = later.Message}");
                 }
             }
         }
@@ -54,11 +54,11 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         {
             try
             {
-                await RefuseInWorkAsync(reference);
+                await RefuseIfBusyAsync(reference);
                 return await activate();
             }
             catch (Refusal marked) when (marked.Reason == LiveMarks.Busy
-                && host.Clock.GetElapsedTime(began ??= host.Clock.GetTimestamp()) < ActivationPatience)
+                && host.Clock.GetElapsedTime(began ??= host.Clock.GetTimestamp()) < ActivationTimeout)
             {
                 tasks.HasMetMark = true;
             }
@@ -66,7 +66,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     }
 
     /// <summary>Refuses a volume that belongs to a running task, whose marks may not have been written yet.</summary>
-    async Task RefuseInWorkAsync(string reference)
+    async Task RefuseIfBusyAsync(string reference)
     {
         if (tasks.Running is { Count: > 0 } running && VolumeReference.Resolve(reference, await host.Volumes.ReadAsync()) is VolumeResolution.Found { Volume: { Slot: { } slot } volume }
             && running.FirstOrDefault(task => task.Images.Contains(slot.Image)) is { } busy)
@@ -100,7 +100,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         if (tasks.HasMetMark || now != seen && host.WhyNoSwitch([]) is null)
         {
             tasks.HasMetMark = false;
-            await MergeOnAsync([.. disks.Select(disk => disk.Volume)], await AdoptMarksAsync());
+            await ResumeMergesAsync([.. disks.Select(disk => disk.Volume)], await AdoptMarksAsync());
             seen = now;
         }
         await FollowSizesAsync();
@@ -126,7 +126,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
                     && (slot.CapacityBytes < bytes || host.Find(uuid)?.MaximumBytes < bytes))
                 {
                     var begun = await tasks.BeginAsync(new GuestWork.Resize(bytes) { Disks = [$"{uuid}"] });
-                    host.Log.Say($"QEMU has grown volume {uuid} to {SizeText.Format(bytes)}; task {begun.Task} records the size");
+                    host.Log.Info($"QEMU has grown volume {uuid} to {SizeText.Format(bytes)}; task {begun.Task} records the size");
                 }
             }
             catch (Refusal later) when (later.Reason == LiveMarks.Busy || later.Code == RefusalCode.Unavailable)
@@ -160,18 +160,18 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         return all;
     }
 
-    async Task MergeOnAsync(IReadOnlyList<Guid> disks, IReadOnlyList<VolumeInfo> all)
+    async Task ResumeMergesAsync(IReadOnlyList<Guid> disks, IReadOnlyList<VolumeInfo> all)
     {
         foreach (var lower in all.Where(volume => volume is { IsUsable: true, Tags.PartOf: not null } && volume.Slot!.IsMerging()))
         {
             var above = SnapshotList.Above(lower, all).ToList();
             var hasRunningGuest = above.Exists(volume => disks.Contains(volume.Uuid));
-            if (hasRunningGuest && above.TrueForAll(volume => volume.Mark is null) && !WasRefused(lower))
+            if (hasRunningGuest && above.TrueForAll(volume => volume.Mark is null) && !HasFailedTooOften(lower))
             {
                 try
                 {
                     var begun = await tasks.BeginAsync(new GuestWork.Merge { Disks = [$"{lower.Tags.PartOf}"] });
-                    host.Log.Say($"the merge into volume {lower.Name} was interrupted and resumes as task {begun.Task}");
+                    host.Log.Info($"the merge into volume {lower.Name} was interrupted and resumes as task {begun.Task}");
                 }
                 catch (Refusal busy) when (busy.Reason == LiveMarks.Busy)
                 {
@@ -187,6 +187,6 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     }
 
     /// <summary>Limits the attempts, so that a merge that always fails is not restarted forever.</summary>
-    bool WasRefused(VolumeInfo lower) =>
-        tasks.List().Count(task => task is { Kind: "merge", State: "failed" } && task.Volume == $"{lower.Tags.PartOf}") >= MostAttempts;
+    bool HasFailedTooOften(VolumeInfo lower) =>
+        tasks.List().Count(task => task is { Kind: "merge", State: "failed" } && task.Volume == $"{lower.Tags.PartOf}") >= MaxAttempts;
 }

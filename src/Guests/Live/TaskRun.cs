@@ -22,7 +22,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
 
     public async Task<VolumeReply> RunAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
-        task.Keep(task.Note);
+        task.Save(task.Note);
         try
         {
             await guest.Orders.RunAsync("blockdev-add", new { Driver = "null-co", NodeName = task.Name, ReadOnly = true });
@@ -55,7 +55,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
                 DiagnosticLog.Tasks.Debug($"not settled yet: {later.Message}");
                 // The first two failures are not reported: they are expected while a QEMU is exiting.
                 if (pause > 2 * FirstPause && (later is Refusal ? later.Message : $"{later.Message.TrimEnd('.')}.") is var why
-                    && why != task.Told.Waits)
+                    && why != task.Status.Waits)
                 {
                     task.Waits(why);
                     host.Log.Warn($"task {task.Id} ({task.Note.Kind}) is waiting: {why}");
@@ -63,9 +63,9 @@ sealed class TaskRun(LiveHost host, GuestTask task)
             }
             await host.PauseAsync(pause);
         }
-        if (!task.Note.IsDone && task.Told.Remark is null && Outcome() is { } outcome)
+        if (!task.Note.IsDone && task.Status.Remark is null && Outcome() is { } outcome)
         {
-            task.Told = task.Told with { Remark = outcome };
+            task.Status = task.Status with { Remark = outcome };
         }
         return task.Note.IsDone ? await flow.ResultAsync()
             : throw task.Failure ?? Refusal.Unavailable(
@@ -87,7 +87,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         host.Ending.ThrowIfCancellationRequested();
         await flow.UnblockAsync();
         var all = await host.Volumes.ReadAsync();
-        var pool = new PoolLook([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
+        var pool = new TaskVolumes([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
         var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
         hasLostGuest = guest is null;
@@ -95,13 +95,13 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         {
             await Quiescence.TryThawAsync(task, await guest.ControlAsync());
             await flow.SettleAsync(guest, pool);
-            guest.Watch.LookAnew();
+            guest.Watch.RefreshDisks();
         }
         var isDecided = await host.IsDecidedAsync(task);
         DiagnosticLog.Tasks.Debug($"settling: committed={isDecided} guestExited={hasLostGuest} markedVolumes={pool.Marked.Count}");
         if (isDecided)
         {
-            task.Remember(task.Note with { IsDone = true });
+            task.SaveBestEffort(task.Note with { IsDone = true });
         }
         if (guest is null)
         {

@@ -8,7 +8,7 @@ namespace OvirtSpm.Guests.Live;
 /// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
 sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
 {
-    public bool WaitsForVerdict => false;
+    public bool WaitsForDecision => false;
 
     public async Task FreezeAsync(bool frozen)
     {
@@ -122,7 +122,7 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
     async Task<string> NoteJobAsync(GuestTask task, string kind, LiveDisk disk)
     {
         var target = TargetOf(await DevicesAsync(), disk);
-        task.Keep(task.Note with { Job = $"{kind}-{target}-" });
+        task.Save(task.Note with { Job = $"{kind}-{target}-" });
         return target;
     }
 

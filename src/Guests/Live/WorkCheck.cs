@@ -34,7 +34,7 @@ sealed class WorkCheck(LiveHost host)
         if (writer is { } other && other != host.Id)
         {
             throw Refusal.Conflict($"volume {disk.Name} is active on "
-                + $"{KnownHost.Call(other, (await host.Membership.ReadRecordAsync(other))?.Name)}; send the request to that host.");
+                + $"{KnownHost.Label(other, (await host.Membership.ReadRecordAsync(other))?.Name)}; send the request to that host.");
         }
         return (writer is null ? null : await search.WithAsync([disk.Uuid, .. SnapshotList.Above(disk, all).Select(volume => volume.Uuid)]))
             ?? throw new Refusal(RefusalCode.Conflict, $"host '{host.Membership.Identity.Name}' watches no running guest that writes to "
@@ -66,7 +66,7 @@ sealed class WorkCheck(LiveHost host)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is being migrated. Wait for the migration to complete.");
         }
-        await host.AwaitCalmAsync([.. disks.Select(disk => disk.Top.Uuid)]);
+        await host.AwaitSwitchableAsync([.. disks.Select(disk => disk.Top.Uuid)]);
         await host.RefuseOlderHostsAsync();
         return disks;
     }

@@ -97,8 +97,8 @@ public readonly record struct BallotRound
         }
 
         // An accepted value may already be decided, so it must be adopted even if it makes another host the owner.
-        var carryOn = Phase == BallotPhase.ScanPromises && !vote.Value.IsNone && vote.Accepted > HighestAccepted;
-        return Next(carryOn ? this with { Value = vote.Value, HighestAccepted = vote.Accepted } : this);
+        var mustAdopt = Phase == BallotPhase.ScanPromises && !vote.Value.IsNone && vote.Accepted > HighestAccepted;
+        return Next(mustAdopt ? this with { Value = vote.Value, HighestAccepted = vote.Accepted } : this);
     }
 
     /// <summary>Aborts the ballot because the vote of <see cref="NextHost"/> is invalid.</summary>

@@ -15,15 +15,15 @@ namespace OvirtSpm.Leases.HostId;
 /// uses ours (R19). The watch for a clone uses only the one on disk, as sanlock does throughout. All times are on our boot clock.
 /// Source: sanlock 3.8.5, delta_lease.c; waits measured.
 /// </remarks>
-/// <param name="isFormerLife">
+/// <param name="isOwnGeneration">
 /// R30: whether a generation held under our name belonged to a process of this machine that has exited. If null, that is assumed.
 /// </param>
-/// <param name="isRestart">R33: this process has not held the host id before, and <paramref name="isFormerLife"/> checks the boot.</param>
+/// <param name="isRestart">R33: this process has not held the host id before, and <paramref name="isOwnGeneration"/> checks the boot.</param>
 internal sealed class HostIdJoin(
     LeaseName hostName, int hostId, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf,
-    Func<ulong, bool>? isFormerLife = null, bool isRestart = false)
+    Func<ulong, bool>? isOwnGeneration = null, bool isRestart = false)
 {
-    private bool continuesFormerLife;
+    private bool continuesAfterRestart;
     private LeaderRecord? seen;
     private TimeSpan seenAt;
     private TimeSpan? joinWaitEnds;
@@ -47,11 +47,11 @@ internal sealed class HostIdJoin(
             return ReadBack(now, askedAt);
         }
 
-        continuesFormerLife = false;
-        var isOurName = now.Resource.Means(hostName);
-        if (now.Timestamp == 0 || (isOurName && isFormerLife?.Invoke(now.OwnerGeneration) != false))
+        continuesAfterRestart = false;
+        var isOurName = now.Resource.Matches(hostName);
+        if (now.Timestamp == 0 || (isOurName && isOwnGeneration?.Invoke(now.OwnerGeneration) != false))
         {
-            (seen, continuesFormerLife) = (now, isRestart && now.Timestamp != 0);
+            (seen, continuesAfterRestart) = (now, isRestart && now.Timestamp != 0);
             return JoinEffect.WriteSector;
         }
 
@@ -65,7 +65,7 @@ internal sealed class HostIdJoin(
                 ? ", and has the same name as this host: a cloned host needs its own /etc/machine-id" : ""));
         }
 
-        var dead = isOurName ? LeaseTiming.CopyShowsAfter(OnDiskTimeout(now)) : timing.DeadAfter(OnDiskTimeout(now), watchdogTimeoutOf(hostId, now.OwnerGeneration));
+        var dead = isOurName ? LeaseTiming.CloneWatchTime(OnDiskTimeout(now)) : timing.DeadAfter(OnDiskTimeout(now), watchdogTimeoutOf(hostId, now.OwnerGeneration));
         var proven = askedAt - seenAt;
         if (proven > dead)
         {
@@ -73,9 +73,9 @@ internal sealed class HostIdJoin(
         }
 
         // A live holder renews every 2 To, so polling at that rate reports "busy" in seconds instead of minutes.
-        var look = LeaseTiming.JoinFreeOf(OnDiskTimeout(now)) + LeaseTiming.RenewalPause;
+        var pollInterval = LeaseTiming.JoinFreeOf(OnDiskTimeout(now)) + LeaseTiming.RenewalPause;
         var left = dead - (answeredAt - seenAt) + TimeSpan.FromMilliseconds(1);
-        return new JoinEffect.Wait(left < look ? Max(left, TimeSpan.FromMilliseconds(1)) : look);
+        return new JoinEffect.Wait(left < pollInterval ? Max(left, TimeSpan.FromMilliseconds(1)) : pollInterval);
     }
 
     public JoinEffect Waited() => JoinEffect.ReadSector;
@@ -114,7 +114,7 @@ internal sealed class HostIdJoin(
 
     /// <summary>R33: the timestamp on disk is from this boot's clock, and too recent for any rival to have acted on it.</summary>
     private bool IsRenewal(TimeSpan now) =>
-        continuesFormerLife && seen!.Timestamp <= LeaseClock.OnDisk(now, 0)
+        continuesAfterRestart && seen!.Timestamp <= LeaseClock.OnDisk(now, 0)
         && now - TimeSpan.FromSeconds(seen.Timestamp) < timing.RestartWindow(OnDiskTimeout(seen));
 
     private JoinEffect ReadBack(LeaderRecord now, TimeSpan askedAt)

@@ -15,7 +15,7 @@ internal static class HostIdSector
             return error;
         }
 
-        if (!record.Lockspace.Means(lockspace))
+        if (!record.Lockspace.Matches(lockspace))
         {
             return RecordError.WrongLockspace;
         }

@@ -8,7 +8,7 @@ namespace OvirtSpm.Leases.HostId;
 /// </remarks>
 public sealed class HostTable
 {
-    private readonly HostSighting?[] sightings;
+    private readonly HostObservation?[] observations;
 
     /// <summary>Each host id's record as last read, so that unchanged records are not parsed again.</summary>
     /// <remarks>
@@ -21,10 +21,10 @@ public sealed class HostTable
     private volatile int[] used = [];
 
     /// <summary>The last read, shared by all unused host ids.</summary>
-    private volatile LastLook? last;
+    private volatile LastRead? last;
 
     /// <summary>The last of the longest reads, for unused host ids beyond the end of a shorter read.</summary>
-    private volatile LastLook? whole;
+    private volatile LastRead? whole;
     private readonly LeaseGeometry geometry;
     private readonly LeaseName lockspace;
     private readonly int self;
@@ -34,7 +34,7 @@ public sealed class HostTable
     internal HostTable(LeaseGeometry geometry, LeaseName lockspace, int self, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf)
     {
         (this.geometry, this.lockspace, this.self, this.timing, this.watchdogTimeoutOf) = (geometry, lockspace, self, timing, watchdogTimeoutOf);
-        sightings = new HostSighting?[geometry.MaxHosts + 1];
+        observations = new HostObservation?[geometry.MaxHosts + 1];
         seenBytes = new byte[(geometry.MaxHosts + 1) * LeaderRecord.SizeBytes];
     }
 
@@ -56,14 +56,14 @@ public sealed class HostTable
     /// <returns>Null if the host id's sector has not been read yet.</returns>
     public HostView? Find(int hostId)
     {
-        if (Sighting(hostId) is not { } seen)
+        if (Observation(hostId) is not { } seen)
         {
             return null;
         }
 
-        if (!IsUsed(seen) && (hostId <= last?.UpTo ? last : whole) is { } look && hostId <= look.UpTo)
+        if (!IsUsed(seen) && (hostId <= last?.UpTo ? last : whole) is { } read && hostId <= read.UpTo)
         {
-            seen = seen with { LastLook = look.AskedAt };
+            seen = seen with { LastRead = read.AskedAt };
         }
 
         var record = seen.Record;
@@ -73,38 +73,38 @@ public sealed class HostTable
     }
 
     /// <summary>Whether a host id's sector has changed since this process first read it.</summary>
-    public bool HasChanged(int hostId) => Sighting(hostId) is { NeverSeenToChange: false };
+    public bool HasChanged(int hostId) => Observation(hostId) is { NeverSeenToChange: false };
 
-    internal HostSighting? Sighting(int hostId) =>
-        hostId >= 1 && hostId < sightings.Length ? Volatile.Read(ref sightings[hostId]) : null;
+    internal HostObservation? Observation(int hostId) =>
+        hostId >= 1 && hostId < observations.Length ? Volatile.Read(ref observations[hostId]) : null;
 
     /// <summary>Updates the table from one read of the lockspace.</summary>
     /// <param name="area">The lockspace from its first sector; may be only a prefix.</param>
-    internal void Look(ReadOnlySpan<byte> area, TimeSpan askedAt, TimeSpan answeredAt)
+    internal void Update(ReadOnlySpan<byte> area, TimeSpan askedAt, TimeSpan answeredAt)
     {
         for (var id = 1; id <= geometry.MaxHosts && geometry.HostIdOffset(id) < area.Length; id++)
         {
             var bytes = area.Slice((int)geometry.HostIdOffset(id), LeaderRecord.SizeBytes);
-            var known = Sighting(id);
+            var known = Observation(id);
             if (known is null || !bytes.SequenceEqual(SeenBytes(id)))
             {
                 bytes.CopyTo(SeenBytes(id));
-                var now = known is null && IsLike(id - 1, bytes, answeredAt) ? Sighting(id - 1)! : Changed(id, bytes, known, askedAt, answeredAt);
-                Volatile.Write(ref sightings[id], now);
-                Note(id, IsUsed(now));
+                var now = known is null && IsLike(id - 1, bytes, answeredAt) ? Observation(id - 1)! : Changed(id, bytes, known, askedAt, answeredAt);
+                Volatile.Write(ref observations[id], now);
+                SetUsed(id, IsUsed(now));
             }
             else if (IsUsed(known))
             {
                 // Unused host ids, of which there are up to 2000, share the read time that is set below.
-                Volatile.Write(ref sightings[id], known with { LastLook = askedAt });
+                Volatile.Write(ref observations[id], known with { LastRead = askedAt });
             }
         }
 
-        last = new LastLook(askedAt, Math.Min(geometry.MaxHosts, area.Length / (int)geometry.HostIdOffset(2)));
+        last = new LastRead(askedAt, Math.Min(geometry.MaxHosts, area.Length / (int)geometry.HostIdOffset(2)));
         whole = last.UpTo >= (whole?.UpTo ?? 0) ? last : whole;
     }
 
-    private sealed record LastLook(TimeSpan AskedAt, int UpTo);
+    private sealed record LastRead(TimeSpan AskedAt, int UpTo);
 
     private Span<byte> SeenBytes(int id) => seenBytes.AsSpan(id * LeaderRecord.SizeBytes, LeaderRecord.SizeBytes);
 
@@ -112,11 +112,11 @@ public sealed class HostTable
     /// Whether an unused id that this read saw first has the same bytes. This saves parsing up to 2000 identical records.
     /// </summary>
     private bool IsLike(int id, ReadOnlySpan<byte> bytes, TimeSpan answeredAt) =>
-        Sighting(id) is { } seen && !IsUsed(seen) && seen.FirstLook == answeredAt && bytes.SequenceEqual(SeenBytes(id));
+        Observation(id) is { } seen && !IsUsed(seen) && seen.FirstRead == answeredAt && bytes.SequenceEqual(SeenBytes(id));
 
-    private static bool IsUsed(HostSighting seen) => seen is not { Error: RecordError.None, Record: { OwnerGeneration: 0, OwnerId: 0 } };
+    private static bool IsUsed(HostObservation seen) => seen is not { Error: RecordError.None, Record: { OwnerGeneration: 0, OwnerId: 0 } };
 
-    private void Note(int id, bool isUsed)
+    private void SetUsed(int id, bool isUsed)
     {
         if (isUsed != Array.BinarySearch(used, id) >= 0)
         {
@@ -124,16 +124,16 @@ public sealed class HostTable
         }
     }
 
-    private HostSighting Changed(int id, ReadOnlySpan<byte> bytes, HostSighting? known, TimeSpan askedAt, TimeSpan answeredAt)
+    private HostObservation Changed(int id, ReadOnlySpan<byte> bytes, HostObservation? known, TimeSpan askedAt, TimeSpan answeredAt)
     {
         var error = HostIdSector.Check(bytes, geometry, lockspace, id, out var record);
-        var sameLife = known is { Error: RecordError.None, Record: { } before } && error == RecordError.None
+        var sameGeneration = known is { Error: RecordError.None, Record: { } before } && error == RecordError.None
             && before.OwnerId == record!.OwnerId && before.OwnerGeneration == record.OwnerGeneration;
-        return new HostSighting(
-            record ?? known?.Record, error, known?.FirstLook ?? answeredAt, askedAt, answeredAt, sameLife ? known!.LifeSince : answeredAt);
+        return new HostObservation(
+            record ?? known?.Record, error, known?.FirstRead ?? answeredAt, askedAt, answeredAt, sameGeneration ? known!.GenerationSince : answeredAt);
     }
 
-    private HostState StateOf(int id, HostSighting seen)
+    private HostState StateOf(int id, HostObservation seen)
     {
         if (seen.Error != RecordError.None || seen.Record is not { } record)
         {

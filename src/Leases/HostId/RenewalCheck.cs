@@ -11,9 +11,9 @@ internal static class RenewalCheck
     /// <returns>
     /// Null while the host id is ours. Otherwise it is lost at once, without a retry, because the sector has another writer.
     /// </returns>
-    public static LeaseLost? Judge(RecordError error, LeaderRecord? now, LeaderRecord written, bool lastWriteSucceeded)
+    public static LeaseLost? Check(RecordError error, LeaderRecord? now, LeaderRecord written, bool lastWriteSucceeded)
     {
-        if (error == RecordError.WrongOwner || (now is not null && error == RecordError.None && !SameLife(now, written)))
+        if (error == RecordError.WrongOwner || (now is not null && error == RecordError.None && !SameGeneration(now, written)))
         {
             return new LeaseLost(LeaseLostReason.TakenByOther,
                 $"host id {written.OwnerId} generation {written.OwnerGeneration} of '{written.Resource}' was taken by '{now!.Resource}' "
@@ -32,6 +32,6 @@ internal static class RenewalCheck
             : null;
     }
 
-    private static bool SameLife(LeaderRecord now, LeaderRecord written) =>
-        now.OwnerId == written.OwnerId && now.OwnerGeneration == written.OwnerGeneration && now.Resource.Means(written.Resource);
+    private static bool SameGeneration(LeaderRecord now, LeaderRecord written) =>
+        now.OwnerId == written.OwnerId && now.OwnerGeneration == written.OwnerGeneration && now.Resource.Matches(written.Resource);
 }

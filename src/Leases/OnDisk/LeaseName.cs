@@ -36,7 +36,7 @@ public struct LeaseName : IEquatable<LeaseName>
     public readonly void CopyTo(Span<byte> target) => ((ReadOnlySpan<byte>)this).CopyTo(target);
 
     /// <summary>Compares the names up to the first zero byte.</summary>
-    public readonly bool Means(LeaseName other) => Used(this).SequenceEqual(Used(other));
+    public readonly bool Matches(LeaseName other) => Used(this).SequenceEqual(Used(other));
 
     public readonly bool Equals(LeaseName other) => ((ReadOnlySpan<byte>)this).SequenceEqual(other);
 

@@ -72,8 +72,8 @@ public readonly record struct AcquireSteps
             Version = maySkip ? Math.Max(next, minimumVersion + 1) : next,
             Number = FirstNumber(highestPromise, Self.HostId, leader.MaxHosts),
         };
-        var earlierLife = leader.OwnerId == Self.HostId && leader.OwnerGeneration < Self.Generation;
-        return leader.Timestamp == 0 || ownedByUs || earlierLife ? read.StartBallot() : read with { Phase = AcquirePhase.JudgeOwner };
+        var earlierGeneration = leader.OwnerId == Self.HostId && leader.OwnerGeneration < Self.Generation;
+        return leader.Timestamp == 0 || ownedByUs || earlierGeneration ? read.StartBallot() : read with { Phase = AcquirePhase.JudgeOwner };
     }
 
     /// <summary>Starts a ballot because the owner has released the lease, is dead, has rejoined, or is being deposed.</summary>

@@ -22,15 +22,15 @@ internal sealed class OwnerWatch
     private ulong? seen;
     private TimeSpan unchangedSince;
 
-    /// <param name="sighting">The host table's entry for the host id, if any.</param>
-    public OwnerWatch(int hostId, ulong generation, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, HostSighting? sighting)
+    /// <param name="observed">The host table's entry for the host id, if any.</param>
+    public OwnerWatch(int hostId, ulong generation, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, HostObservation? observed)
     {
         (this.hostId, this.generation, this.timing, this.watchdogTimeoutOf) = (hostId, generation, timing, watchdogTimeoutOf);
-        if (sighting is { Error: RecordError.None, Record: { } record })
+        if (observed is { Error: RecordError.None, Record: { } record })
         {
-            var there = IsThisLife(record);
-            (seen, unchangedSince) = there ? (record.Timestamp, sighting.LastChange) : (NotThere, sighting.LifeSince);
-            SeenAlive = there && !sighting.NeverSeenToChange;
+            var there = IsThisGeneration(record);
+            (seen, unchangedSince) = there ? (record.Timestamp, observed.LastChange) : (NotThere, observed.GenerationSince);
+            SeenAlive = there && !observed.NeverSeenToChange;
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class OwnerWatch
 
         // An unused sector or an earlier generation means that the lockspace was reformatted but the resource was not. The owner loses its
         // host id at its next renewal, but may write until its deadline, so it gets the same timeout as a silent host.
-        var now = IsThisLife(sector) ? sector.Timestamp : NotThere;
+        var now = IsThisGeneration(sector) ? sector.Timestamp : NotThere;
         if (seen != now)
         {
             SeenAlive = now != NotThere && (SeenAlive || seen is not null);
@@ -76,5 +76,5 @@ internal sealed class OwnerWatch
         return unchanged > dead;
     }
 
-    private bool IsThisLife(LeaderRecord record) => record.OwnerId == (ulong)hostId && record.OwnerGeneration == generation;
+    private bool IsThisGeneration(LeaderRecord record) => record.OwnerId == (ulong)hostId && record.OwnerGeneration == generation;
 }

@@ -39,11 +39,11 @@ public sealed partial class ResourceLease
             }
 
             var mine = new Holding(steps.Leader!, steps.OwnVote, generation);
-            var (sharing, failure) = sharers.Count == 0 ? (null, null) : await JudgeSharersAsync();
+            var (sharing, failure) = sharers.Count == 0 ? (null, null) : await CheckSharersAsync();
             if (sharing is not null || failure is not null)
             {
                 // Mark it as being released from the start, so that HeldVersion never reports this grant.
-                Volatile.Write(ref lease.held, mine with { IsGivenBack = true });
+                Volatile.Write(ref lease.held, mine with { IsReleasing = true });
                 if (await lease.ReleaseInsideAsync() is not ReleaseOutcome.Released)
                 {
                     return Unknown("other hosts hold it in shared mode, and this host could not release its own hold");

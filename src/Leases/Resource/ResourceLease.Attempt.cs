@@ -44,7 +44,7 @@ public sealed partial class ResourceLease
                 var isBetweenBallots = steps.Phase is AcquirePhase.ReadAll or AcquirePhase.JudgeOwner or AcquirePhase.ReadLeader;
                 if (stop.IsCancellationRequested && isBetweenBallots)
                 {
-                    return await RetractAsync() is { } ghost ? Unknown(ghost)
+                    return await RetractAsync() is { } retractFailure ? Unknown(retractFailure)
                         : mayOwn ? Unknown("stopped while the lease recorded this host as its owner")
                         : throw new OperationCanceledException(stop);
                 }
@@ -52,7 +52,7 @@ public sealed partial class ResourceLease
                 var outcome = steps.Phase switch
                 {
                     AcquirePhase.ReadAll => await ReadAllAsync(),
-                    AcquirePhase.JudgeOwner => await JudgeOwnerAsync(),
+                    AcquirePhase.JudgeOwner => await CheckOwnerAsync(),
                     AcquirePhase.ReadLeader => await ReadLeaderAsync(),
                     AcquirePhase.Ballot => await BallotAsync(),
                     AcquirePhase.WriteLeader => await WriteLeaderAsync(),
@@ -85,12 +85,12 @@ public sealed partial class ResourceLease
                 return await FailedAsync(failure);
             }
 
-            var outcome = await TakeInAsync(area, bytes);
+            var outcome = await ParseAreaAsync(area, bytes);
             ArrayPool<byte>.Shared.Return(area);
             return outcome;
         }
 
-        private async ValueTask<AcquireOutcome?> TakeInAsync(byte[] area, int bytes)
+        private async ValueTask<AcquireOutcome?> ParseAreaAsync(byte[] area, int bytes)
         {
             var error = ResourceSector.Check(area.AsSpan(0, lease.geometry.SectorSize), lease.geometry, keeper.Lockspace, lease.resource, out var leader);
             if (error == RecordError.None && leader!.NumHosts < (ulong)keeper.HostId)
@@ -132,7 +132,7 @@ public sealed partial class ResourceLease
             return steps.Phase == AcquirePhase.Ballot ? await AwaitSharersAsync() : null;
         }
 
-        private async ValueTask<AcquireOutcome?> JudgeOwnerAsync()
+        private async ValueTask<AcquireOutcome?> CheckOwnerAsync()
         {
             var leader = steps.Leader!;
             var owner = (int)leader.OwnerId;

@@ -27,12 +27,12 @@ public sealed partial class ResourceLease
     public void AllowDeposing() => Volatile.Write(ref held, held is { } ours ? ours with { MayBeDeposed = true } : null);
 
     /// <summary>Applies the proofs that an acquisition would have waited for. One call at a time; it may run beside the others.</summary>
-    public async ValueTask<DeposedOwner> JudgeDeposedAsync(int host, ulong generation, ulong version)
+    public async ValueTask<DeposedOwner> CheckDeposedAsync(int host, ulong generation, ulong version)
     {
         if (deposed is not { } known || (known.Host, known.Generation) != (host, generation))
         {
             deposed = known =
-                (host, generation, new OwnerWatch(host, generation, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Sighting(host)));
+                (host, generation, new OwnerWatch(host, generation, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Observation(host)));
         }
 
         var askedAt = clock.Now;

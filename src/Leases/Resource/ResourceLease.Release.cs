@@ -36,7 +36,7 @@ public sealed partial class ResourceLease
         }
 
         // Give up the grant first: even if this attempt fails halfway, rivals may consider the lease free.
-        Volatile.Write(ref held, ours with { IsGivenBack = true });
+        Volatile.Write(ref held, ours with { IsReleasing = true });
         var (error, leader, readFailure) = await ReadLeaderAsync();
         if (readFailure is not null)
         {
@@ -61,7 +61,7 @@ public sealed partial class ResourceLease
             return new ReleaseOutcome.Released(ByVoteOnly: true);
         }
 
-        if (ours.IsGivenBack && isSuperseded && !NamesUs(leader!, ours))
+        if (ours.IsReleasing && isSuperseded && !NamesUs(leader!, ours))
         {
             // An earlier attempt freed the leader record, and another host has acquired the lease since.
             Volatile.Write(ref held, null);
@@ -75,13 +75,13 @@ public sealed partial class ResourceLease
         }
 
         var stale = error == RecordError.None && leader!.LeaseVersion < ours.Leader.LeaseVersion;
-        var stands = stale ? await OwnVoteStandsAsync(ours) : leader is not null && NamesUs(leader, ours);
-        if (stands is null)
+        var isOurs = stale ? await IsOwnVoteIntactAsync(ours) : leader is not null && NamesUs(leader, ours);
+        if (isOurs is null)
         {
             return IoFailed("this host's vote could not be read");
         }
 
-        if (error != RecordError.None || leader is null || leader.LeaseVersion > ours.Leader.LeaseVersion || stands is false)
+        if (error != RecordError.None || leader is null || leader.LeaseVersion > ours.Leader.LeaseVersion || isOurs is false)
         {
             Volatile.Write(ref held, null);
             return new ReleaseOutcome.LeaderChanged($"the owner record of '{resource}' is not the one that this host committed "
@@ -122,7 +122,7 @@ public sealed partial class ResourceLease
     /// Whether our vote is unchanged on disk. If so, a leader record with a lower version is a late write, not a reformatted resource.
     /// </summary>
     /// <returns>Null if the vote cannot be read.</returns>
-    private async ValueTask<bool?> OwnVoteStandsAsync(Holding ours)
+    private async ValueTask<bool?> IsOwnVoteIntactAsync(Holding ours)
     {
         var sector = new byte[geometry.SectorSize];
         var failure = await io.ReadAsync(offset + geometry.VoteOffset(keeper.HostId), sector, keeper.Timing.IoTimeout);
@@ -140,7 +140,7 @@ public sealed partial class ResourceLease
     public async ValueTask<ConfirmOutcome> ConfirmAsync()
     {
         using var only = Enter();
-        if (held is not { IsGivenBack: false } ours || !StillUs(ours))
+        if (held is not { IsReleasing: false } ours || !StillUs(ours))
         {
             return ConfirmOutcome.NotOurs;
         }
@@ -161,7 +161,7 @@ public sealed partial class ResourceLease
             return NamesUs(leader, ours) && leader.Timestamp != 0 && StillUs(ours) ? ConfirmOutcome.Ours : ConfirmOutcome.NotOurs;
         }
 
-        switch (await OwnVoteStandsAsync(ours))
+        switch (await IsOwnVoteIntactAsync(ours))
         {
             case null:
                 return ConfirmOutcome.Unknown;

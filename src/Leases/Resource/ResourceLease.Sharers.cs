@@ -33,7 +33,7 @@ public sealed partial class ResourceLease
                 return null;
             }
 
-            var (sharing, failure) = await JudgeSharersAsync();
+            var (sharing, failure) = await CheckSharersAsync();
             return failure is not null ? await FailedAsync(failure)
                 : sharing is not null ? await SharedAsync(sharing)
                 : null;
@@ -59,15 +59,15 @@ public sealed partial class ResourceLease
         /// show a newly joined sharer's host id as free.
         /// </remarks>
         /// <returns>The remaining sharers (null if all are gone), or an I/O error.</returns>
-        private async ValueTask<(Sharing? Sharing, string? Failure)> JudgeSharersAsync()
+        private async ValueTask<(Sharing? Sharing, string? Failure)> CheckSharersAsync()
         {
             List<int> live = [];
             var (seenAlive, remaining) = (false, TimeSpan.Zero);
-            foreach (var (host, life) in sharers)
+            foreach (var (host, hostGeneration) in sharers)
             {
-                if (!sharerWatches.TryGetValue((host, life), out var watched))
+                if (!sharerWatches.TryGetValue((host, hostGeneration), out var watched))
                 {
-                    sharerWatches[(host, life)] = watched = Watch(host, life);
+                    sharerWatches[(host, hostGeneration)] = watched = Watch(host, hostGeneration);
                 }
 
                 var askedAt = lease.clock.Now;
@@ -94,7 +94,7 @@ public sealed partial class ResourceLease
             return (live.Count == 0 ? null : new Sharing(live, seenAlive, remaining), null);
         }
 
-        private OwnerWatch Watch(int host, ulong life) =>
-            new(host, life, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Sighting(host));
+        private OwnerWatch Watch(int host, ulong hostGeneration) =>
+            new(host, hostGeneration, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Observation(host));
     }
 }

@@ -35,7 +35,7 @@ public sealed partial class ResourceLease
         TimeProvider bootClock, IChoice choice)
     {
         AreaFit.Check(area, offsetBytes, geometry);
-        if (!keeper.Lockspace.Means(LeaseName.Of(lockspace)) || keeper.Geometry != geometry)
+        if (!keeper.Lockspace.Matches(LeaseName.Of(lockspace)) || keeper.Geometry != geometry)
         {
             throw new ArgumentException($"resource '{resource}' of lockspace '{lockspace}' cannot be held under a host id of '{keeper.Lockspace}' "
                 + "or of another geometry", nameof(lockspace));
@@ -47,7 +47,7 @@ public sealed partial class ResourceLease
 
     /// <summary>The lease version granted to our current generation, or 0. This does not check the deadline.</summary>
     public ulong HeldVersion =>
-        Volatile.Read(ref held) is { IsGivenBack: false } now && now.Generation == keeper.Generation ? now.Leader.LeaseVersion : 0;
+        Volatile.Read(ref held) is { IsReleasing: false } now && now.Generation == keeper.Generation ? now.Leader.LeaseVersion : 0;
 
     /// <summary>
     /// Whether a write may be issued under the grant of <paramref name="leaseVersion"/>. Thread-safe; call it before every write.
@@ -124,7 +124,7 @@ public sealed partial class ResourceLease
             : (RecordError.None, null, failure);
     }
 
-    private const string StillOut = "an earlier write by this host to the same sector is still in flight and could overwrite this one";
+    private const string StillInFlight = "an earlier write by this host to the same sector is still in flight and could overwrite this one";
 
     /// <returns>Null once the vote is durable. After an error it may or may not have landed.</returns>
     private async ValueTask<string?> WriteVoteAsync(BallotBlock vote)
@@ -132,7 +132,7 @@ public sealed partial class ResourceLease
         // The wait for that write timed out at the old deadline, which a renewal has since extended.
         if (lastVote is { HasReturned: false })
         {
-            return StillOut;
+            return StillInFlight;
         }
 
         var sector = new byte[geometry.SectorSize];
@@ -152,7 +152,7 @@ public sealed partial class ResourceLease
     {
         if (lastLeader is { HasReturned: false })
         {
-            return StillOut;
+            return StillInFlight;
         }
 
         var sector = new byte[geometry.SectorSize];
@@ -194,7 +194,7 @@ public sealed partial class ResourceLease
     /// <param name="Leader">The leader record as last read or written.</param>
     /// <param name="Vote">Our vote as last written.</param>
     /// <param name="Generation">The host id generation under which the lease is held.</param>
-    /// <param name="IsGivenBack">A release has started. Rivals may already consider the lease free, so it must not be used.</param>
+    /// <param name="IsReleasing">A release has started. Rivals may already consider the lease free, so it must not be used.</param>
     private sealed record Holding(
-        LeaderRecord Leader, BallotBlock Vote, ulong Generation, bool IsGivenBack = false, bool MayBeDeposed = false);
+        LeaderRecord Leader, BallotBlock Vote, ulong Generation, bool IsReleasing = false, bool MayBeDeposed = false);
 }

@@ -10,8 +10,8 @@ internal static class ResourceSector
     {
         var error = LeaderRecord.TryParse(LeaderKind.Resource, sector, out leader);
         return error != RecordError.None || leader is null ? error
-            : !leader.Lockspace.Means(lockspace) ? RecordError.WrongLockspace
-            : !leader.Resource.Means(resource) ? RecordError.WrongResource
+            : !leader.Lockspace.Matches(lockspace) ? RecordError.WrongLockspace
+            : !leader.Resource.Matches(resource) ? RecordError.WrongResource
             : !LeaseGeometry.TryFrom(leader, out var stated) || stated != geometry ? RecordError.WrongGeometry
             : leader.MaxHosts != (ulong)geometry.MaxHosts || leader.NumHosts == 0 || leader.NumHosts > leader.MaxHosts ? RecordError.WrongHostCount
             : leader.OwnerId > leader.MaxHosts ? RecordError.WrongOwner

@@ -21,7 +21,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => domain.Events.ReadAllAsync(stop);
 
-    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => await CallAsync(() => Look(last), stop);
+    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) => await CallAsync(() => ReadBlockState(last), stop);
 
     public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) => CallAsync(() =>
     {
@@ -87,13 +87,13 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
             FileOf(disk.Layers[0]), disk.ReadOnly))];
     }
 
-    BlockLook Look(BlockLook? last)
+    BlockState ReadBlockState(BlockState? last)
     {
         var (status, disks) = (RunStatus(), Disks());
         var phase = Phase();
         var mayHaveJobs = phase == MigrationPhase.Arrived;
         var jobs = disks.ToDictionary(disk => disk, disk => mayHaveJobs && disk.Layers.Count > 1 ? domain.BlockJob(disk.Target) : null);
-        // The statistics include the query that crashes QEMU 7.2 at the end of a stream job; see BlockLook.
+        // The statistics include the query that crashes QEMU 7.2 at the end of a stream job; see BlockState.
         // That query also reads the image if it has bitmaps, and a held read would block QEMU at a switchover.
         var stats = jobs.ContainsValue(PullJob) || phase is MigrationPhase.Switching or MigrationPhase.Incoming ? [] : domain.ImageStats();
         Dictionary<string, NodeDescription> nodes = [];
@@ -110,7 +110,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
                 sizes[node] = isKnown ? image.Capacity : last?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
             }
         }
-        return new BlockLook(
+        return new BlockState(
             status, nodes, highest, new Dictionary<string, string>(),
             [.. Devices(disks, status).Select(device => device with { VirtualBytes = sizes[device.NodeName] })])
         {

@@ -27,7 +27,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     readonly DeviceHandle control;
     readonly MapRemovals removals = new(TimeSpan.FromSeconds(5));
-    FileStream? alone;
+    FileStream? domainLock;
 
     DeviceMapper(DeviceHandle control) => this.control = control;
 
@@ -42,7 +42,7 @@ sealed class DeviceMapper : IDeviceMapper
         {
             try
             {
-                mapper.alone = LockFile.Take(path);
+                mapper.domainLock = LockFile.Take(path);
                 return mapper;
             }
             catch (IOException) when (tries > 0)
@@ -91,7 +91,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     public IReadOnlyList<string> List()
     {
-        var answer = Ask(ListDevices, "", "", 0, "maps cannot be listed") ?? throw new IOException("maps cannot be listed.");
+        var answer = Query(ListDevices, "", "", 0, "maps cannot be listed") ?? throw new IOException("maps cannot be listed.");
         return [.. DeviceMapperMessage.Names(answer).Select(map => map.Uuid ?? Find(map.Name, "")?.Uuid ?? "").Where(uuid => uuid.Length > 0)];
     }
 
@@ -101,9 +101,9 @@ sealed class DeviceMapper : IDeviceMapper
     public (string Name, string Table, string Status)? StatusOf(string uuid)
     {
         var problem = $"map {uuid} cannot be queried";
-        return Ask(TableStatus, "", uuid, DeviceMapperMessage.StatusTable, problem) is { } table && DeviceMapperMessage.Targets(table) is [var made]
-            && Ask(TableStatus, "", uuid, DeviceMapperMessage.NoFlush, problem) is { } status && DeviceMapperMessage.Targets(status) is [var now]
-            ? (DeviceMapperMessage.State(table, []).Name, made.Parameters, now.Parameters)
+        return Query(TableStatus, "", uuid, DeviceMapperMessage.StatusTable, problem) is { } table && DeviceMapperMessage.Targets(table) is [var loaded]
+            && Query(TableStatus, "", uuid, DeviceMapperMessage.NoFlush, problem) is { } status && DeviceMapperMessage.Targets(status) is [var now]
+            ? (DeviceMapperMessage.State(table, []).Name, loaded.Parameters, now.Parameters)
             : null;
     }
 
@@ -145,19 +145,19 @@ sealed class DeviceMapper : IDeviceMapper
         return true;
     }
 
-    public string MakeNodes(MapState map, string group, string volume) => DeviceNodes.Make(map, group, volume);
+    public string EnsureNodes(MapState map, string group, string volume) => DeviceNodes.Ensure(map, group, volume);
 
-    public string MakeNode(MapState map) => DeviceNodes.Make(map);
+    public string EnsureNode(MapState map) => DeviceNodes.Ensure(map);
 
     public void RemoveNode(string name) => DeviceNodes.Remove(name);
 
     public void RemoveNodes(string name, string group, string volume) => DeviceNodes.Remove(name, group, volume);
 
-    static uint Cookie(string uuid) => TailLayers.IsOne(uuid) ? PrimarySource | NoRules : PrimarySource | NoScan;
+    static uint Cookie(string uuid) => TailLayers.IsLayer(uuid) ? PrimarySource | NoRules : PrimarySource | NoScan;
 
     MapState? Find(string name, string uuid)
     {
-        if (Ask(TableStatus, name, uuid, DeviceMapperMessage.StatusTable, $"map {name}{uuid} cannot be queried") is not { } answer)
+        if (Query(TableStatus, name, uuid, DeviceMapperMessage.StatusTable, $"map {name}{uuid} cannot be queried") is not { } answer)
         {
             return null;
         }
@@ -167,7 +167,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     /// <summary>Runs a query, retrying with a larger buffer while the kernel reports a truncated reply.</summary>
     /// <returns>Null when there is no such map.</returns>
-    byte[]? Ask(nuint command, string name, string uuid, uint flags, string problem)
+    byte[]? Query(nuint command, string name, string uuid, uint flags, string problem)
     {
         for (var room = 4 << 10; ; room *= 4)
         {

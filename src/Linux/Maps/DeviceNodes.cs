@@ -11,15 +11,15 @@ internal static unsafe class DeviceNodes
 {
     const string Udev = "/run/udev/control";
 
-    static readonly TimeSpan udevPatience = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan udevTimeout = TimeSpan.FromSeconds(5);
 
-    public static string Make(MapState map, string group, string volume)
+    public static string Ensure(MapState map, string group, string volume)
     {
         var link = Link(group, volume);
         WaitForUdev(link, map.Number);
         if (NumberOf(link) != map.Number)
         {
-            MakeUnlessThere(map);
+            EnsureNode(map);
             Directory.CreateDirectory(Path.GetDirectoryName(link)!);
             File.Delete(link);
             File.CreateSymbolicLink(link, $"../mapper/{map.Name}");
@@ -27,23 +27,23 @@ internal static unsafe class DeviceNodes
         return link;
     }
 
-    public static string Make(MapState map)
+    public static string Ensure(MapState map)
     {
         WaitForUdev(Node(map.Name), map.Number);
-        MakeUnlessThere(map);
+        EnsureNode(map);
         return Node(map.Name);
     }
 
     static void WaitForUdev(string path, string number)
     {
         var started = Environment.TickCount64;
-        while (File.Exists(Udev) && NumberOf(path) != number && Environment.TickCount64 - started < udevPatience.TotalMilliseconds)
+        while (File.Exists(Udev) && NumberOf(path) != number && Environment.TickCount64 - started < udevTimeout.TotalMilliseconds)
         {
             Thread.Sleep(20);
         }
     }
 
-    static void MakeUnlessThere(MapState map)
+    static void EnsureNode(MapState map)
     {
         var node = Node(map.Name);
         if (NumberOf(node) == map.Number)

@@ -41,15 +41,15 @@ internal interface IDeviceMapper
 
     /// <summary>Ensures that the device node and the symlink exist and refer to this map.</summary>
     /// <returns>The path under which guests open it: <c>/dev/GROUP/VOLUME</c>.</returns>
-    string MakeNodes(MapState map, string group, string volume);
+    string EnsureNodes(MapState map, string group, string volume);
 
-    /// <summary>Like <see cref="MakeNodes"/>, for a map that is not an LVM volume.</summary>
+    /// <summary>Like <see cref="EnsureNodes"/>, for a map that is not an LVM volume.</summary>
     /// <returns><c>/dev/mapper/NAME</c>.</returns>
-    string MakeNode(MapState map);
+    string EnsureNode(MapState map);
 
-    /// <summary>Undoes <see cref="MakeNode"/>.</summary>
+    /// <summary>Undoes <see cref="EnsureNode"/>.</summary>
     void RemoveNode(string name);
 
-    /// <summary>Undoes <see cref="MakeNodes"/>.</summary>
+    /// <summary>Undoes <see cref="EnsureNodes"/>.</summary>
     void RemoveNodes(string name, string group, string volume);
 }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Linux.Processes;
 sealed class CapturedOutput
 {
     /// <summary>Limits the wait for end of file, because a descendant may keep the pipe open indefinitely.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     readonly StringBuilder text = new();
     readonly Task reading;
@@ -14,9 +14,9 @@ sealed class CapturedOutput
     public CapturedOutput(StreamReader output, int mostCharacters = 8192) => reading = ReadAsync(output, mostCharacters);
 
     /// <summary>Returns the captured text. Call it after the process has exited.</summary>
-    public async Task<string> AllAsync(TimeProvider clock, TimeSpan? patience = null)
+    public async Task<string> AllAsync(TimeProvider clock, TimeSpan? timeout = null)
     {
-        await Task.WhenAny(reading, Task.Delay(patience ?? Patience, clock));
+        await Task.WhenAny(reading, Task.Delay(timeout ?? DrainTimeout, clock));
         lock (text)
         {
             return text.ToString().Trim();

@@ -9,7 +9,7 @@ namespace OvirtSpm.Linux.Processes;
 /// </param>
 sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner = 0)
 {
-    public const string Usual = "/etc/spm/fence";
+    public const string DefaultFolder = "/etc/spm/fence";
 
     /// <summary>An agent's own default is to wait 20 s for the power to change.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -50,7 +50,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
         var what = $"{agent} (action '{action}' for host '{host}')";
         var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin") ?? throw Refusal.Unavailable(
             $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
-        using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", talks: true);
+        using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", keepInputOpen: true);
         var errors = new CapturedOutput(process.StandardError, MostCharacters);
         var output = new CapturedOutput(process.StandardOutput, MostCharacters);
         _ = FeedAsync(process.StandardInput, string.Concat(options.Select(one => $"{one.Name}={one.Value}\n")) + $"action={action}\n");
@@ -64,10 +64,10 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             return (process.ExitCode, await output.AllAsync(clock, TimeSpan.FromSeconds(5)));
         }
         // Agents echo options that they do not know, so a misspelled name must not expose its value either.
-        var said = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name)).OrderByDescending(one => one.Value.Length)
+        var redacted = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name)).OrderByDescending(one => one.Value.Length)
             .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
                 text.Replace(one.Value, "***", StringComparison.Ordinal));
-        var last = said.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
+        var last = redacted.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
         throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}"
             + string.Concat(options.Where(one => InlineComment().IsMatch(one.Value)).Select(one =>
                 $". The value of '{one.Name}' includes the text after '#'; a comment needs a line of its own")));

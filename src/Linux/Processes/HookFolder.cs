@@ -6,9 +6,9 @@ namespace OvirtSpm.Linux.Processes;
 /// <param name="warn">Receives the failures of <c>after</c> hooks.</param>
 /// <param name="folder">The parent of both directories.</param>
 /// <param name="owner">The only user that may have write access to the hooks, because they run with this program's privileges.</param>
-sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder = HookFolder.Usual, uint owner = 0) : IHooks
+sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder = HookFolder.DefaultFolder, uint owner = 0) : IHooks
 {
-    public const string Usual = "/etc/spm/hooks.d";
+    public const string DefaultFolder = "/etc/spm/hooks.d";
 
     const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute, Writable = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 

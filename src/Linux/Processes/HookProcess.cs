@@ -12,7 +12,7 @@ static class HookProcess
     /// <summary>How long to wait for remaining output if a descendant keeps the pipe open.</summary>
     static readonly TimeSpan Drain = TimeSpan.FromSeconds(1);
 
-    const int MostWords = 4096;
+    const int MaxErrorChars = 4096;
 
     /// <returns>The failure, worded to follow "the hook NAME"; null on success.</returns>
     public static async Task<string?> RunAsync(string hook, HookedChange change, TimeProvider clock, CancellationToken stop)
@@ -23,7 +23,7 @@ static class HookProcess
         {
             return "was not run: setsid is missing. Install util-linux.";
         }
-        var words = new CapturedOutput(process.StandardError, MostWords);
+        var errors = new CapturedOutput(process.StandardError, MaxErrorChars);
         _ = new CapturedOutput(process.StandardOutput, mostCharacters: 0);
         using var limit = new CancellationTokenSource(Limit, clock);
         if (!await process.WaitOrKillAsync(stop, limit.Token, () => Kill(process)))
@@ -32,7 +32,7 @@ static class HookProcess
                 + "Run longer work in the background.";
         }
         return process.ExitCode == 0 ? null
-            : (await words.AllAsync(clock, Drain)).ReplaceLineEndings(" ") is { Length: > 0 } said ? $"reported: {said}"
+            : (await errors.AllAsync(clock, Drain)).ReplaceLineEndings(" ") is { Length: > 0 } message ? $"reported: {message}"
             : $"exited with {process.ExitCode} and gave no reason.";
     }
 

@@ -8,12 +8,12 @@ static class HostTool
     /// <exception cref="Refusal">The program is missing or failed.</exception>
     public static async Task<string> RunAsync(string package, string program, params IEnumerable<string> arguments)
     {
-        var (code, output, complaint) = await AskAsync(package, program, arguments);
+        var (code, output, complaint) = await CaptureAsync(package, program, arguments);
         return code == 0 ? output : throw Refusal.Conflict($"{program} refused: {complaint.Trim().ReplaceLineEndings(" ")}");
     }
 
     /// <summary>Like <see cref="RunAsync"/>, but leaves the exit code to the caller.</summary>
-    public static async Task<(int ExitCode, string Output, string Complaint)> AskAsync(
+    public static async Task<(int ExitCode, string Output, string Complaint)> CaptureAsync(
         string package, string program, params IEnumerable<string> arguments) => await ProcessRunner.Start(
         [ProcessRunner.Find(program, "/usr/sbin", "/sbin") ?? program, .. arguments],
         _ => $"{program} is not installed; install the package {package}.",

@@ -35,7 +35,7 @@ sealed class LoopDevice : IDisposable
 
     /// <summary>Attaches a loop device that outlives this process, until <see cref="Detach"/> is called.</summary>
     /// <returns>The device's path.</returns>
-    public static string AttachForGood(SafeFileHandle backing, string file, int sectorSize)
+    public static string AttachPersistent(SafeFileHandle backing, string file, int sectorSize)
     {
         using var attached = Attach(backing, file, sectorSize, writable: true, DirectIo);
         return attached.Path;

@@ -11,10 +11,10 @@ static class ProcessRunner
     /// <param name="failure">Turns the reason why it cannot be started into a <see cref="Refusal"/>'s message.</param>
     /// <param name="directory">The working directory; empty: that of this process.</param>
     /// <param name="environment">Changes to the inherited environment; a null value removes the variable.</param>
-    /// <param name="talks">Keeps its standard input open for the caller to write to.</param>
+    /// <param name="keepInputOpen">Keeps its standard input open for the caller to write to.</param>
     /// <exception cref="Win32Exception">It cannot be started, and there is no <paramref name="failure"/>.</exception>
     public static Process Start(
-        string[] command, Func<string, string>? failure, string directory = "", (string, string?)[]? environment = null, bool talks = false)
+        string[] command, Func<string, string>? failure, string directory = "", (string, string?)[]? environment = null, bool keepInputOpen = false)
     {
         var start = new ProcessStartInfo(command[0], command[1..])
         {
@@ -28,7 +28,7 @@ static class ProcessRunner
         {
             var process = Process.Start(start)!;
             ProcessLog.Started(process, command);
-            if (!talks)
+            if (!keepInputOpen)
             {
                 process.StandardInput.Close();
             }
@@ -112,7 +112,7 @@ static class ProcessRunner
         /// <param name="command">Further options for setpriv, <c>--</c>, the program and its arguments.</param>
         /// <param name="risk">Completes the sentence "Without setpriv …".</param>
         public Task<Process> StartAsync(
-            string[] command, string risk, string directory, (string, string?)[]? environment = null, bool talks = false)
+            string[] command, string risk, string directory, (string, string?)[]? environment = null, bool keepInputOpen = false)
         {
             var started = new TaskCompletionSource<Process>(TaskCreationOptions.RunContinuationsAsynchronously);
             var caller = ExecutionContext.Capture()!;
@@ -123,7 +123,7 @@ static class ProcessRunner
                 {
                     started.SetResult(Start(["setpriv", "--pdeathsig", "KILL", .. command],
                         why => $"setpriv cannot be started ({why}): install util-linux. Without it {risk}.",
-                        directory, environment, talks));
+                        directory, environment, keepInputOpen));
                 }
                 catch (Exception failed)
                 {

@@ -13,14 +13,14 @@ sealed class SocketGroup(string name, string option)
     /// <exception cref="UnauthorizedAccessException">The socket cannot be given to the group.</exception>
     public void AdmitTo(string socket)
     {
-        Give(socket);
+        SetGroup(socket);
         File.SetUnixFileMode(socket, ForGroup);
     }
 
     /// <summary>Lets the group traverse a directory, without granting permission to list it.</summary>
     public void AdmitThrough(string directory)
     {
-        Give(directory);
+        SetGroup(directory);
         File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupExecute);
         LetThrough(Path.GetDirectoryName(directory)!);
     }
@@ -29,7 +29,7 @@ sealed class SocketGroup(string name, string option)
     public static void LetThrough(string directory) =>
         File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
 
-    void Give(string path)
+    void SetGroup(string path)
     {
         if (Native.chown(path, Native.geteuid(), Id) != 0)
         {

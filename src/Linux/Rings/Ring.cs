@@ -7,7 +7,7 @@ namespace OvirtSpm.Linux.Rings;
 /// <summary>A thread with its own io_uring. Continuations run on that thread, so a request wakes no other.</summary>
 /// <remarks>
 /// It is deliberately not a synchronization context. A held write starts an extend request that other connections share, and that must not
-/// depend on a thread that exits with one connection. Code that continued elsewhere returns with <see cref="TurnAsync"/>.
+/// depend on a thread that exits with one connection. Code that continued elsewhere returns with <see cref="YieldAsync"/>.
 /// </remarks>
 sealed class Ring
 {
@@ -20,7 +20,7 @@ sealed class Ring
     readonly int alarm;
     readonly Dictionary<long, IRingCall> calls = [];
     readonly Lock guard = new();
-    readonly Queue<Action> turns = [];
+    readonly Queue<Action> posted = [];
     Action? deferred;
     long lastTicket = Woken;
     int deviceRequests;
@@ -48,7 +48,7 @@ sealed class Ring
     public bool IsModern => queues.IsModern;
 
     /// <returns>Why io_uring is unavailable, or null if it works.</returns>
-    public static string? WhyNot()
+    public static string? WhyUnavailable()
     {
         try
         {
@@ -119,7 +119,7 @@ sealed class Ring
 
     /// <summary>Continues on the ring's thread, after the current batch of completions.</summary>
     /// <exception cref="ObjectDisposedException">The ring's thread has exited.</exception>
-    public Turn TurnAsync() => new(this);
+    public Turn YieldAsync() => new(this);
 
     /// <summary>
     /// Runs an action after the current completions and all posted actions. Only one can be pending, so this is reserved for the socket's
@@ -131,7 +131,7 @@ sealed class Ring
     public void Close() => TryPost(() => isClosed = true);
 
     /// <returns>False if the ring has shut down.</returns>
-    public unsafe bool TryPost(Action turn)
+    public unsafe bool TryPost(Action action)
     {
         lock (guard)
         {
@@ -139,7 +139,7 @@ sealed class Ring
             {
                 return false;
             }
-            turns.Enqueue(turn);
+            posted.Enqueue(action);
             if (sleeps)
             {
                 // Write under the lock: once the eventfd is closed, its number may be reused for a disk.
@@ -154,7 +154,7 @@ sealed class Ring
     void Run()
     {
         ResetAlarm();
-        while (TakeTurns())
+        while (RunPosted())
         {
             queues.Wait(AwaitsDevice);
             Volatile.Write(ref sleeps, false);
@@ -175,24 +175,24 @@ sealed class Ring
     }
 
     /// <returns>False if the ring has shut down.</returns>
-    bool TakeTurns()
+    bool RunPosted()
     {
         while (true)
         {
-            Action? turn;
+            Action? action;
             lock (guard)
             {
-                if (!turns.TryDequeue(out turn))
+                if (!posted.TryDequeue(out action))
                 {
-                    (turn, deferred) = (deferred, null);
+                    (action, deferred) = (deferred, null);
                 }
-                if (turn is null)
+                if (action is null)
                 {
                     hasEnded = isClosed && calls.Count == 0 && deviceRequests == 0;
                     return sleeps = !hasEnded;
                 }
             }
-            turn();
+            action();
         }
     }
 

@@ -118,17 +118,17 @@ sealed unsafe class RingQueues : IDisposable
     static int SetUp(uint flags, uint feature, out Parameters layout)
     {
         var asked = new Parameters { Flags = flags };
-        var made = (int)Libc.syscall(SYS_io_uring_setup, Entries, (nint)(&asked), 0, 0, 0, 0);
+        var ring = (int)Libc.syscall(SYS_io_uring_setup, Entries, (nint)(&asked), 0, 0, 0, 0);
         layout = asked;
-        if (made < 0)
+        if (ring < 0)
         {
             return -Marshal.GetLastPInvokeError();
         }
         if ((asked.Features & feature) != 0)
         {
-            return made;
+            return ring;
         }
-        Libc.close(made);
+        Libc.close(ring);
         return -Errno.EOPNOTSUPP;
     }
 

@@ -54,14 +54,14 @@ sealed class RingStream : Stream
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        Ring.Current == ring ? receiver.ReadAsync(buffer, cancellationToken) : ReadInTurnAsync(buffer, cancellationToken);
+        Ring.Current == ring ? receiver.ReadAsync(buffer, cancellationToken) : ReadOnRingAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        Ring.Current == ring && TryGather(buffer.Span) ? default : WriteInTurnAsync(buffer, cancellationToken);
+        Ring.Current == ring && TryGather(buffer.Span) ? default : WriteOnRingAsync(buffer, cancellationToken);
 
     public override async Task FlushAsync(CancellationToken cancellationToken)
     {
-        await ring.TurnAsync();
+        await ring.YieldAsync();
         await sending.WaitAsync(cancellationToken);
     }
 
@@ -88,19 +88,19 @@ sealed class RingStream : Stream
 
     public static IOException Failure(int errno) => new($"the connection failed: {Errno.Text(errno)}", errno);
 
-    async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancel)
+    async ValueTask<int> ReadOnRingAsync(Memory<byte> buffer, CancellationToken cancel)
     {
-        await ring.TurnAsync();
+        await ring.YieldAsync();
         return await receiver.ReadAsync(buffer, cancel);
     }
 
-    async ValueTask WriteInTurnAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel)
+    async ValueTask WriteOnRingAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel)
     {
-        await ring.TurnAsync();
+        await ring.YieldAsync();
         if (!sending.IsCompletedSuccessfully)
         {
             await sending.WaitAsync(cancel);
-            await ring.TurnAsync();
+            await ring.YieldAsync();
         }
         ring.Submit();
         while (!(bytes = bytes[Send(bytes.Span)..]).IsEmpty)
@@ -126,7 +126,7 @@ sealed class RingStream : Stream
 
     async Task SendGatheredAsync()
     {
-        await ring.TurnAsync();
+        await ring.YieldAsync();
         while (!TrySendGathered())
         {
             await RoomAsync();

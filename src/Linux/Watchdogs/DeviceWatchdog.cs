@@ -109,7 +109,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
             catch (IOException failed)
             {
                 // Do not disarm: a running watchdog that cannot be fed is supposed to reset the machine.
-                log.Fail($"the watchdog was not fed: {failed.Message}");
+                log.Error($"the watchdog was not fed: {failed.Message}");
                 return failed.Message;
             }
         }
@@ -130,7 +130,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
             }
             catch (IOException failed)
             {
-                log.Fail(
+                log.Error(
                     $"the watchdog could not be disarmed and will reset this host within {timeout.TotalSeconds:0} s: {failed.Message}");
             }
         }
@@ -187,7 +187,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         catch (IOException failed)
         {
             hasPretimeout = false;
-            log.Say($"the watchdog will fire without a pretimeout warning: {failed.Message}");
+            log.Info($"the watchdog will fire without a pretimeout warning: {failed.Message}");
         }
     }
 
@@ -226,7 +226,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 }
                 catch (IOException failed)
                 {
-                    log.Fail($"the watchdog was not fed: {failed.Message}");
+                    log.Error($"the watchdog was not fed: {failed.Message}");
                 }
             }
         }

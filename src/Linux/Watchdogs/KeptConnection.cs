@@ -46,7 +46,7 @@ public sealed class KeptConnection(string directory, string name, ILogger log)
             try
             {
                 disarm(socket);
-                log.Say("disarmed the watchdog that the previous process of this node left armed");
+                log.Info("disarmed the watchdog that the previous process of this node left armed");
             }
             catch (SocketException failed) when (failed.SocketErrorCode is SocketError.Shutdown or SocketError.NotConnected)
             {
@@ -54,7 +54,7 @@ public sealed class KeptConnection(string directory, string name, ILogger log)
             }
             catch (SocketException failed)
             {
-                log.Fail($"the watchdog daemon did not confirm that it is disarmed, and may reset this host: {failed.Message}");
+                log.Error($"the watchdog daemon did not confirm that it is disarmed, and may reset this host: {failed.Message}");
             }
             _ = Libc.shutdown(descriptor, SHUT_RDWR);
         }

@@ -16,14 +16,14 @@ public sealed unsafe class KillTimer : IKillTimer, IDisposable
     public KillTimer()
     {
         var how = new SignalEvent { Signal = Libc.SIGKILL, Notify = Libc.SIGEV_SIGNAL };
-        nint made;
-        if (Libc.timer_create(Libc.CLOCK_BOOTTIME, &how, &made) != 0)
+        nint created;
+        if (Libc.timer_create(Libc.CLOCK_BOOTTIME, &how, &created) != 0)
         {
             throw new PlatformNotSupportedException(
                 $"timer_create on CLOCK_BOOTTIME failed with errno {Marshal.GetLastPInvokeError()}. "
                     + "Without the timer a stopped SPM is not killed at its deadline; set \"killTimer\": false to run without it.");
         }
-        timer = made;
+        timer = created;
     }
 
     public void Arm(TimeSpan at)

@@ -124,7 +124,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
         }
         catch (SocketException failed)
         {
-            log.Fail($"the connection to watchdog-mux was lost, so this host may be reset: {failed.Message}");
+            log.Error($"the connection to watchdog-mux was lost, so this host may be reset: {failed.Message}");
             Close();
         }
     }

@@ -17,7 +17,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
 {
     public const string DefaultSocket = "/run/wdmd/wdmd.sock";
 
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan SocketTimeout = TimeSpan.FromSeconds(2);
 
     readonly Lock gate = new();
     LeaseTiming? timing;
@@ -54,7 +54,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             if (Kept?.Recover(Release) == false)
             {
                 resetBy = bootClock.GetElapsedTime(0) + timing.HostDead;
-                log.Fail($"{PendingReset}");
+                log.Error($"{PendingReset}");
             }
             try
             {
@@ -79,7 +79,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             {
                 if (held is not null)
                 {
-                    Tell(held, expiresAt);
+                    SendExpiry(held, expiresAt);
                     return null;
                 }
             }
@@ -117,7 +117,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             catch (SocketException failed)
             {
-                log.Fail($"wdmd could not be notified that no writes are outstanding, and may reset this host: {failed.Message}");
+                log.Error($"wdmd could not be notified that no writes are outstanding, and may reset this host: {failed.Message}");
             }
             Kept?.Close(held);
             held.Dispose();
@@ -140,7 +140,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             }
             Kept?.Keep(daemon);
             daemon.Send(WdmdMessage.Of(WdmdMessage.Hold));
-            Tell(daemon, expiresAt);
+            SendExpiry(daemon, expiresAt);
             (held, daemon) = (daemon, null);
             return null;
         }
@@ -157,7 +157,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
     /// <summary>
     /// R26: sends the expiry in CLOCK_MONOTONIC, wdmd's clock. It is rounded down, so that wdmd never feeds past our deadline.
     /// </summary>
-    void Tell(Socket daemon, TimeSpan expiresAt)
+    void SendExpiry(Socket daemon, TimeSpan expiresAt)
     {
         var now = BootTimeProvider.Monotonic();
         var left = expiresAt - bootClock.GetElapsedTime(0);
@@ -208,7 +208,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
 
     static void Release(Socket daemon)
     {
-        daemon.ReceiveTimeout = (int)Patience.TotalMilliseconds;
+        daemon.ReceiveTimeout = (int)SocketTimeout.TotalMilliseconds;
         daemon.Send(WdmdMessage.Of(WdmdMessage.Live));
         daemon.Send(WdmdMessage.Of(WdmdMessage.LetGo));
         // wdmd drops the unread messages of a closed connection. The reply to this one proves that it has read the others.
@@ -231,8 +231,8 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
-            SendTimeout = (int)Patience.TotalMilliseconds,
-            ReceiveTimeout = (int)Patience.TotalMilliseconds,
+            SendTimeout = (int)SocketTimeout.TotalMilliseconds,
+            ReceiveTimeout = (int)SocketTimeout.TotalMilliseconds,
         };
         try
         {

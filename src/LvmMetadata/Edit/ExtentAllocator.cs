@@ -23,7 +23,7 @@ internal static class ExtentAllocator
             return null;
         }
         var runs = new List<ExtentRun>(1);
-        if (growAt is { } tail && Math.Min(free.GivableAt(tail.PvIndex, tail.StartExtent), needed) is var near and > 0)
+        if (growAt is { } tail && Math.Min(free.AllocatableAt(tail.PvIndex, tail.StartExtent), needed) is var near and > 0)
         {
             needed -= Take(new ExtentRun(tail.PvIndex, tail.StartExtent, near), runs, ref after);
         }
@@ -44,7 +44,7 @@ internal static class ExtentAllocator
     public static List<ExtentRun>? PlanAt(FreeSpace free, long needed, Placement place, out FreeSpace after)
     {
         after = free;
-        if (free.GivableAt(place.PvIndex, place.StartExtent) < needed)
+        if (free.AllocatableAt(place.PvIndex, place.StartExtent) < needed)
         {
             return null;
         }

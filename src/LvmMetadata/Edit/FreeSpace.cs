@@ -105,11 +105,11 @@ internal sealed class FreeSpace
     }
 
     /// <summary>The number of consecutive allocatable extents from this position.</summary>
-    public long GivableAt(int pv, long start) =>
+    public long AllocatableAt(int pv, long start) =>
         pv >= 0 && pv < allocatable.Length && allocatable[pv] && Containing(pv, start) is { } run ? run.End - start : 0;
 
     /// <summary>The allocatable runs from this position onward, in order.</summary>
-    public IEnumerable<ExtentRun> GivableFrom(int pv, long start) => places
+    public IEnumerable<ExtentRun> AllocatableFrom(int pv, long start) => places
         .Where(run => allocatable[run.PvIndex] && (run.PvIndex > pv || (run.PvIndex == pv && run.End > start)))
         .Select(run => run.PvIndex == pv && run.Start < start ? new ExtentRun(pv, start, run.End - start) : run);
 

@@ -14,7 +14,7 @@ internal readonly record struct GroupOwner(string SystemId, ImmutableArray<strin
     public static GroupOwner Of(VolumeGroup group) => new(group.SystemId, group.Status, group.Flags);
 
     /// <summary>Sets or clears the system ID. Setting one also disables autoactivation; clearing it does not enable that again.</summary>
-    public GroupOwner Naming(string systemId)
+    public GroupOwner WithSystemId(string systemId)
     {
         var (status, flags) = WriteLock.Of(Status, Flags, systemId.Length > 0);
         return new(systemId, status, systemId.Length == 0 || flags.Contains(NoAutoActivation) ? flags : flags.Add(NoAutoActivation));

@@ -26,7 +26,7 @@ internal static class LogicalVolumeEdit
         {
             splice.Add(new Splice(tree[entry].Body, tree[entry].End, new ConfigWriter().QuotedList(tags).ToArray()));
         }
-        return Make(volume, volume.Segments, tags, Splice.Apply(volume.Text.Block, splice), volume.SizeBytes);
+        return Rebuild(volume, volume.Segments, tags, Splice.Apply(volume.Text.Block, splice), volume.SizeBytes);
     }
 
     /// <summary>Switches between WRITE and WRITE_LOCKED, as the group's system ID requires. A read-only volume stays read-only.</summary>
@@ -93,7 +93,7 @@ internal static class LogicalVolumeEdit
         }
         splices.Sort(static (a, b) => a.Start.CompareTo(b.Start));
         var grown = segments.ToImmutable();
-        return Make(volume, grown, volume.Tags, Splice.Apply(volume.Text.Block, splices), grown[^1].EndExtent * extentBytes);
+        return Rebuild(volume, grown, volume.Tags, Splice.Apply(volume.Text.Block, splices), grown[^1].EndExtent * extentBytes);
     }
 
     /// <summary>Truncates the volume: drops the segments beyond the new size, and shortens the last remaining one.</summary>
@@ -124,7 +124,7 @@ internal static class LogicalVolumeEdit
             splices.Add(NumberAt(tree, section, "segment_count"u8, kept.Count));
         }
         splices.Sort(static (a, b) => a.Start.CompareTo(b.Start));
-        return Make(volume, [.. kept], volume.Tags, Splice.Apply(volume.Text.Block, splices), extents * extentBytes);
+        return Rebuild(volume, [.. kept], volume.Tags, Splice.Apply(volume.Text.Block, splices), extents * extentBytes);
     }
 
     /// <summary>Replaces all segments with runs of the same total length. Adjacent runs are joined, as lvm2 does.</summary>
@@ -160,13 +160,13 @@ internal static class LogicalVolumeEdit
             }
         }
         splices.Sort(static (a, b) => a.Start.CompareTo(b.Start));
-        return Make(volume, [.. segments], volume.Tags, Splice.Apply(volume.Text.Block, splices), volume.SizeBytes);
+        return Rebuild(volume, [.. segments], volume.Tags, Splice.Apply(volume.Text.Block, splices), volume.SizeBytes);
     }
 
     public static LvSegment NewSegment(long startExtent, ExtentRun run, ImmutableArray<PhysicalVolume> pvs) =>
         new(startExtent, run.Length, "striped", 1, 0, [new SegmentArea(run.PvIndex, pvs[run.PvIndex].SectionName, run.Start)]);
 
-    private static LogicalVolume Make(
+    private static LogicalVolume Rebuild(
         LogicalVolume volume, ImmutableArray<LvSegment> segments, ImmutableArray<string> tags, ReadOnlyMemory<byte> block, long sizeBytes) =>
         new(volume.Name, volume.Uuid, segments, volume.Text with { Block = block })
         {

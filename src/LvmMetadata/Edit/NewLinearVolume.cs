@@ -12,7 +12,7 @@ internal static class NewLinearVolume
     /// <param name="locked">
     /// The group has a system ID, so the volume gets WRITE_LOCKED instead of WRITE (see <see cref="WriteLock"/>).
     /// </param>
-    public static LogicalVolume Make(
+    public static LogicalVolume Create(
         long extentBytes, bool locked, ImmutableArray<PhysicalVolume> pvs, string name, LvmUuid id, List<ExtentRun> runs, ImmutableArray<string> tags, DateTimeOffset createdAt, string host, int ordinal)
     {
         var segments = ImmutableArray.CreateBuilder<LvSegment>(runs.Count);

@@ -127,7 +127,7 @@ internal static class SkeletonEdit
         var index = IndexOf(items, key);
         if (index >= 0)
         {
-            items[index] = items[index].Saying(statement.Written);
+            items[index] = items[index].WithStatement(statement.Written);
         }
         else
         {

@@ -20,15 +20,15 @@ public sealed partial class VolumeGroupDraft
         {
             return new EditOutcome.Refused(problem);
         }
-        var next = owner.Naming(systemId);
+        var next = owner.WithSystemId(systemId);
         var changed = next != owner;
         owner = next;
         foreach (var volume in From.LogicalVolumes.Where(volume => !changes.ContainsKey(volume.Text.Ordinal)).Concat(changes.Values.OfType<LogicalVolume>()).ToList())
         {
-            if (LogicalVolumeEdit.WithWriteLocked(volume, next.IsLocked) is var said && said != volume)
+            if (LogicalVolumeEdit.WithWriteLocked(volume, next.IsLocked) is var updated && updated != volume)
             {
                 changed = true;
-                Put(volume, said);
+                Put(volume, updated);
             }
         }
         return changed ? new EditOutcome.Done(0) : new EditOutcome.AlreadyThere(0);

@@ -52,7 +52,7 @@ public sealed partial class VolumeGroupDraft
     public ImmutableArray<string> Tags => tags;
 
     /// <summary>The free extents that may be allocated, in order, from this one on.</summary>
-    public IEnumerable<ExtentRun> FreeRunsFrom(int pvIndex, long extent) => free.GivableFrom(pvIndex, extent);
+    public IEnumerable<ExtentRun> FreeRunsFrom(int pvIndex, long extent) => free.AllocatableFrom(pvIndex, extent);
 
     /// <summary>The volume with the draft's changes; null if it does not exist.</summary>
     public LogicalVolume? Find(string name) => byName.Find(name);
@@ -91,9 +91,9 @@ public sealed partial class VolumeGroupDraft
         if (runs is null)
         {
             return new EditOutcome.NoSpace(
-                extents, placement is { } at ? given.GivableAt(at.PvIndex, at.StartExtent) : given.AllocatableExtents);
+                extents, placement is { } at ? given.AllocatableAt(at.PvIndex, at.StartExtent) : given.AllocatableExtents);
         }
-        var volume = NewLinearVolume.Make(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
+        var volume = NewLinearVolume.Create(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
         ids = ids!.Add(id);
         free = alsoSeen is null ? after : after.Offering(Offered(null));
         nextOrdinal++;
@@ -168,7 +168,7 @@ public sealed partial class VolumeGroupDraft
             return new EditOutcome.Refused($"volume '{name}': no extents were specified, or it has tags that LVM does not allow");
         }
         var next = there is null
-            ? NewLinearVolume.Make(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, [.. runs], wanted, createdAt, host, nextOrdinal++)
+            ? NewLinearVolume.Create(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, [.. runs], wanted, createdAt, host, nextOrdinal++)
             : LogicalVolumeEdit.Grown(there, [.. runs], pvs, From.ExtentSizeBytes);
         ids = there is null ? ids!.Add(id) : ids;
         free = after;

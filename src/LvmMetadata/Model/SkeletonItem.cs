@@ -7,7 +7,7 @@ namespace OvirtSpm.LvmMetadata.Model;
 internal readonly record struct SkeletonItem(string Key, ReadOnlyMemory<byte> Bytes, int LeadLength)
 {
     /// <summary>Replaces the item's statement, keeping the white space and comments before it.</summary>
-    public SkeletonItem Saying(ReadOnlySpan<byte> statement)
+    public SkeletonItem WithStatement(ReadOnlySpan<byte> statement)
     {
         var bytes = new byte[LeadLength + statement.Length];
         Bytes.Span[..LeadLength].CopyTo(bytes);
@@ -16,5 +16,5 @@ internal readonly record struct SkeletonItem(string Key, ReadOnlyMemory<byte> By
     }
 
     public static SkeletonItem OnNewLine(string key, ReadOnlySpan<byte> statement) =>
-        new SkeletonItem(key, "\n"u8.ToArray(), 1).Saying(statement);
+        new SkeletonItem(key, "\n"u8.ToArray(), 1).WithStatement(statement);
 }

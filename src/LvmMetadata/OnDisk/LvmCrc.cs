@@ -17,7 +17,7 @@ public static class LvmCrc
 
     private const int FoldThreshold = 256;
 
-    private static readonly uint[] Tables = MakeTables();
+    private static readonly uint[] Tables = BuildTables();
 
     public static uint Compute(ReadOnlySpan<byte> data, uint start = Start)
     {
@@ -84,7 +84,7 @@ public static class LvmCrc
     private static Vector128<ulong> Step(Vector128<ulong> value, Vector128<ulong> constants) =>
         Pclmulqdq.CarrylessMultiply(value, constants, 0x00) ^ Pclmulqdq.CarrylessMultiply(value, constants, 0x11);
 
-    private static uint[] MakeTables()
+    private static uint[] BuildTables()
     {
         var tables = new uint[8 * 256];
         for (uint i = 0; i < 256; i++)

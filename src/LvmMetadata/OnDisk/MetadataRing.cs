@@ -56,7 +56,7 @@ public readonly record struct MetadataRing
         if (live is not { IsEmpty: false, IsIgnored: false } text)
         {
             // R4: a predecessor that also found no text would write at the start of the ring.
-            return takeover is { } number ? TurnOf(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
+            return takeover is { } number ? PlaceForEpoch(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
                 : Fits(FirstBytes, needed, spared) ? FirstBytes : null;
         }
         Span<RingPiece> taken = stackalloc RingPiece[4 + spared.Length];
@@ -78,7 +78,7 @@ public readonly record struct MetadataRing
         }
         spared.CopyTo(taken[count..]);
         var forbidden = taken[..(count + spared.Length)];
-        if (takeover is { } epoch && TurnOf(epoch, needed, taken[..count], spared) is { } turn)
+        if (takeover is { } epoch && PlaceForEpoch(epoch, needed, taken[..count], spared) is { } turn)
         {
             return turn;
         }
@@ -112,7 +112,7 @@ public readonly record struct MetadataRing
     /// it would corrupt the current text. R35: possibly only one of the two is interim, and so has fewer slots to choose from. The slot
     /// boundaries therefore do not depend on the spared ranges, and an interim SPM writes at the end of its slot.
     /// </remarks>
-    private long? TurnOf(ulong epoch, long needed, ReadOnlySpan<RingPiece> forbidden, ReadOnlySpan<RingPiece> spared)
+    private long? PlaceForEpoch(ulong epoch, long needed, ReadOnlySpan<RingPiece> forbidden, ReadOnlySpan<RingPiece> spared)
     {
         Span<long> places = stackalloc long[8];
         var count = 0;

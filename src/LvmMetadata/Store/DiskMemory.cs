@@ -6,8 +6,8 @@ internal static class DiskMemory
     private const int Page = 4096;
 
     /// <summary>The largest pooled buffer. Pooled sizes are powers of two.</summary>
-    private const int MostLentBytes = 64 << 10;
-    private const int MostKept = 8;
+    private const int MaxPooledBytes = 64 << 10;
+    private const int MaxPooled = 8;
 
     [ThreadStatic]
     private static Stack<Memory<byte>>?[]? kept;
@@ -27,19 +27,19 @@ internal static class DiskMemory
     public static Memory<byte> Rent(int bytes)
     {
         var size = (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)Math.Max(bytes, Page));
-        return size > MostLentBytes ? Allocate(bytes) : Kept(size) is { Count: > 0 } pieces ? pieces.Pop() : Allocate(size);
+        return size > MaxPooledBytes ? Allocate(bytes) : Kept(size) is { Count: > 0 } pieces ? pieces.Pop() : Allocate(size);
     }
 
     /// <summary>Returns a buffer to the pool. Never call this after failed I/O, because the device may still be using the buffer.</summary>
     public static void Return(Memory<byte> memory)
     {
-        if (memory.Length <= MostLentBytes && System.Numerics.BitOperations.IsPow2(memory.Length) && memory.Length >= Page
-            && Kept(memory.Length) is { Count: < MostKept } pieces)
+        if (memory.Length <= MaxPooledBytes && System.Numerics.BitOperations.IsPow2(memory.Length) && memory.Length >= Page
+            && Kept(memory.Length) is { Count: < MaxPooled } pieces)
         {
             pieces.Push(memory);
         }
     }
 
     private static Stack<Memory<byte>> Kept(int size) =>
-        (kept ??= new Stack<Memory<byte>>?[System.Numerics.BitOperations.Log2(MostLentBytes / Page) + 1])[System.Numerics.BitOperations.Log2((uint)(size / Page))] ??= new();
+        (kept ??= new Stack<Memory<byte>>?[System.Numerics.BitOperations.Log2(MaxPooledBytes / Page) + 1])[System.Numerics.BitOperations.Log2((uint)(size / Page))] ??= new();
 }

@@ -37,7 +37,7 @@ public sealed class GrownPhysicalVolume
         IPvArea pv, PhysicalVolume known, long extentSizeBytes, long metadataAreaBytes)
     {
         var size = pv.SizeBytes / pv.SectorSize * pv.SectorSize;
-        var wishes = new VgCreateOptions
+        var options = new VgCreateOptions
         {
             Name = "", VgUuid = known.Uuid, PvUuid = known.Uuid, ExtentSizeBytes = extentSizeBytes, MetadataAreaBytes = metadataAreaBytes, Copies = 2,
         };
@@ -53,7 +53,7 @@ public sealed class GrownPhysicalVolume
                 $"{pv.Name} has {size} bytes, but its extents end at {end}: " +
                 $"{(end - size + extentSizeBytes - 1) / extentSizeBytes} extents are missing. Restore its previous size");
         }
-        if (PvLayout.For(size, pv.SectorSize, wishes, out _) is not { Second: { } second } layout || layout.ExtentCount <= known.ExtentCount)
+        if (PvLayout.For(size, pv.SectorSize, options, out _) is not { Second: { } second } layout || layout.ExtentCount <= known.ExtentCount)
         {
             return (null, null);
         }

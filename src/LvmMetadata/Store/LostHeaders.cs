@@ -12,7 +12,7 @@ public static class LostHeaders
     /// Null on success, <see cref="string.Empty"/> if no intact copy of the text exists, and otherwise the guard's objection.
     /// </returns>
     /// <exception cref="IOException">A device failed, and a header write may still land. The call can be repeated.</exception>
-    public static async ValueTask<string?> NameAsync(
+    public static async ValueTask<string?> RestoreAsync(
         IReadOnlyList<IPvArea> pvs, VolumeGroupRead read, NamedText text, LvmUuid group, IWriteGuard guard)
     {
         var copies = MetadataCopy.From(pvs, read);

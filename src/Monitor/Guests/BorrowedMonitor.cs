@@ -14,7 +14,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
-    private static readonly QmpLimits Patient =
+    private static readonly QmpLimits LongTimeouts =
         QmpLimits.Default with { GreetingTimeout = Timeout.InfiniteTimeSpan, CommandTimeout = TimeSpan.FromMinutes(2) };
 
     private readonly SemaphoreSlim talking = new(1);
@@ -47,10 +47,10 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => events.Reader.ReadAllAsync(stop);
 
-    public async ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop)
+    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop)
     {
-        var look = await TalkAsync(qemu => qemu.LookAsync(last, default).AsTask(), stop);
-        return look with { Nodes = look.Nodes.ToDictionary(node => node.Key, node => node.Value with { WriteThresholdBytes = null }) };
+        var state = await TalkAsync(qemu => qemu.PollAsync(last, default).AsTask(), stop);
+        return state with { Nodes = state.Nodes.ToDictionary(node => node.Key, node => node.Value with { WriteThresholdBytes = null }) };
     }
 
     public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) =>
@@ -92,7 +92,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
         {
             try
             {
-                await using var qmp = await QmpSession.OpenAsync(await transport.ConnectAsync(default), Patient, clock, default);
+                await using var qmp = await QmpSession.OpenAsync(await transport.ConnectAsync(default), LongTimeouts, clock, default);
                 return await talk(new QmpMonitor.Session(qmp));
             }
             catch (IOException failed)

@@ -89,18 +89,18 @@ internal sealed class GuestDisks(
 
     public void ThresholdFailed(GuestDisk disk, string reason) => Step(disk, new DiskInput.ThresholdFailed(reason));
 
-    public void BeginLook()
+    public void BeginPoll()
     {
         foreach (var disk in disks)
             disk.ThresholdTouched = false;
     }
 
-    /// <param name="pausesHold">False if the guest was paused or resumed during the poll, which makes the polled pause state stale.</param>
-    public void Seen(BlockLook look, bool pausesHold)
+    /// <param name="arePausesCurrent">False if the guest was paused or resumed during the poll, which makes the polled pause state stale.</param>
+    public void ApplyPoll(BlockState polled, bool arePausesCurrent)
     {
-        below = look.Below;
+        below = polled.Below;
         HashSet<GuestDisk> present = [];
-        foreach (var node in look.Nodes.Values.Where(node => !node.ReadOnly))
+        foreach (var node in polled.Nodes.Values.Where(node => !node.ReadOnly))
             if (findVolume(node) is { } volume)
                 present.Add(Find(volume, node));
 
@@ -108,25 +108,25 @@ internal sealed class GuestDisks(
             Detach(disk, $"node {disk.NodeName} no longer exists: the disk was removed or replaced");
 
         foreach (var disk in disks.Where(disk => disk.Attached))
-            Step(disk, new DiskInput.Polled(look.HighestBytes.GetValueOrDefault(disk.NodeName),
-                disk.ThresholdTouched ? null : look.Nodes[disk.NodeName].WriteThresholdBytes));
-        if (pausesHold)
-            ApplyPauses(look);
-        ReadTops(look);
+            Step(disk, new DiskInput.Polled(polled.HighestBytes.GetValueOrDefault(disk.NodeName),
+                disk.ThresholdTouched ? null : polled.Nodes[disk.NodeName].WriteThresholdBytes));
+        if (arePausesCurrent)
+            ApplyPauses(polled);
+        ReadTops(polled);
     }
 
-    private void ReadTops(BlockLook look)
+    private void ReadTops(BlockState polled)
     {
         Dictionary<VolumeKey, long> sizes = [];
         List<VolumeKey> covered = [];
-        foreach (var device in look.Devices.Where(device => !device.ReadOnly))
+        foreach (var device in polled.Devices.Where(device => !device.ReadOnly))
         {
-            if (look.Nodes.GetValueOrDefault(BlockLook.Bottom(below, device.NodeName)) is not { } top)
+            if (polled.Nodes.GetValueOrDefault(BlockState.Bottom(below, device.NodeName)) is not { } top)
                 continue;
             if (findVolume(top) is { } volume)
                 sizes[volume] = device.VirtualBytes;
             else
-                covered.AddRange(look.Backing[device.NodeName]
+                covered.AddRange(polled.Backing[device.NodeName]
                     .Select(file => findVolume(NodeDescription.UnderDevice("", file, readOnly: true))).OfType<VolumeKey>().Take(1));
         }
         (VirtualBytes, Covered) = (sizes, covered);
@@ -144,12 +144,12 @@ internal sealed class GuestDisks(
             Detach(disk, reason);
     }
 
-    private void ApplyPauses(BlockLook look)
+    private void ApplyPauses(BlockState polled)
     {
         HashSet<string> Bottoms(string ioStatus) =>
-            [.. look.Devices.Where(device => device.IoStatus == ioStatus).Select(device => BlockLook.Bottom(below, device.NodeName))];
+            [.. polled.Devices.Where(device => device.IoStatus == ioStatus).Select(device => BlockState.Bottom(below, device.NodeName))];
 
-        var (runStatus, outOfSpace, failed) = (look.RunStatus, Bottoms("nospace"), Bottoms("failed"));
+        var (runStatus, outOfSpace, failed) = (polled.RunStatus, Bottoms("nospace"), Bottoms("failed"));
         foreach (var disk in disks.Where(disk => disk.Present))
         {
             disk.Failed = failed.Contains(disk.NodeName) && runStatus != "running";
@@ -163,7 +163,7 @@ internal sealed class GuestDisks(
 
     private GuestDisk? OfNode(string nodeName)
     {
-        var bottom = BlockLook.Bottom(below, nodeName);
+        var bottom = BlockState.Bottom(below, nodeName);
         return disks.Find(disk => disk.Present && disk.NodeName == bottom);
     }
 
@@ -191,7 +191,7 @@ internal sealed class GuestDisks(
 
     private async void AttachAsync(GuestDisk disk, int attachment, long armedBytes)
     {
-        using var timeout = new CancellationTokenSource(options.AskTimeout, clock);
+        using var timeout = new CancellationTokenSource(options.RequestTimeout, clock);
         using var stopping = Stop.UnsafeRegister(source => ((CancellationTokenSource)source!).Cancel(), timeout);
         VolumeSizes? sizes = null;
         var reason = "the volume is not active on this host";
@@ -263,7 +263,7 @@ internal sealed class GuestDisks(
     /// <summary>Treats an exception or a timeout as a refusal, so that it cannot stop the watch of the other disks.</summary>
     private async Task<ExtendAnswer> AnswerAsync(VolumeKey volume, long absoluteBytes)
     {
-        using var timeout = new CancellationTokenSource(options.AskTimeout, clock);
+        using var timeout = new CancellationTokenSource(options.RequestTimeout, clock);
         using var stopping = Stop.UnsafeRegister(source => ((CancellationTokenSource)source!).Cancel(), timeout);
         try
         {
@@ -271,7 +271,7 @@ internal sealed class GuestDisks(
         }
         catch (OperationCanceledException)
         {
-            return new ExtendAnswer.Refused($"no response within {options.AskTimeout.TotalSeconds:0.#} s; is there an SPM?");
+            return new ExtendAnswer.Refused($"no response within {options.RequestTimeout.TotalSeconds:0.#} s; is there an SPM?");
         }
         catch (Exception error)
         {
@@ -310,7 +310,7 @@ internal sealed class GuestDisks(
     {
         try
         {
-            await Task.Delay(options.AskAgain.After(later.Failures), clock, Stop);
+            await Task.Delay(options.Retry.After(later.Failures), clock, Stop);
         }
         catch (OperationCanceledException)
         {

@@ -7,21 +7,21 @@ namespace OvirtSpm.Monitor.Guests;
 /// <param name="RunStatus">QEMU's run status: running, io-error, paused…; "unknown" without a session.</param>
 /// <param name="Detail">Why it is not connected, or not resumed; empty otherwise.</param>
 /// <param name="Sessions">The number of sessions opened so far; more than 1 means that the watch has reconnected.</param>
-/// <param name="StandsOnError">The guest is paused on an I/O error on a disk of this pool.</param>
+/// <param name="IsPausedOnError">The guest is paused on an I/O error on a disk of this pool.</param>
 public sealed record GuestState(
     string Name, bool Connected, string RunStatus, string Detail, long Sessions, IReadOnlyList<DiskState> Disks, PausePolicy Policy,
-    bool StandsOnError)
+    bool IsPausedOnError)
 {
     /// <inheritdoc cref="GuestDisks.VirtualBytes"/>
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; init; } = new Dictionary<VolumeKey, long>();
 
-    /// <inheritdoc cref="BlockLook.InternalSnapshots"/>
+    /// <inheritdoc cref="BlockState.InternalSnapshots"/>
     public int InternalSnapshots { get; init; }
 
     /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
     public bool IsUnreadable { get; init; }
 
-    /// <inheritdoc cref="BlockLook.Files"/>
+    /// <inheritdoc cref="BlockState.Files"/>
     public IReadOnlyList<string> Files { get; init; } = [];
 
     /// <inheritdoc cref="GuestDisks.Covered"/>

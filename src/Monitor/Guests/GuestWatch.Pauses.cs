@@ -14,13 +14,13 @@ public sealed partial class GuestWatch
 
     // With the kill policy, the time in which a guest may be resumed counts from the last poll that saw it running, so frequent polls lose
     // less of it.
-    private bool NeedsClosePolling => pause.Stands || resumeTrouble.Length > 0 || pause.Policy.Behavior is ResumeBehavior.Kill;
+    private bool NeedsClosePolling => pause.IsPaused || resumeTrouble.Length > 0 || pause.Policy.Behavior is ResumeBehavior.Kill;
 
     /// <summary>Changes the policy. It also applies to a pause that is already in progress.</summary>
     public void Use(PausePolicy policy) => Post(() =>
     {
         pause = pause with { Policy = policy };
-        Look();
+        Poll();
     });
 
     private void BeginPauses()
@@ -29,17 +29,17 @@ public sealed partial class GuestWatch
         pause = pause.Interrupted();
     }
 
-    private void SeenRun(BlockLook look, TimeSpan began)
+    private void ApplyRunState(BlockState polled, TimeSpan began)
     {
-        var (stood, any) = (pause.Stands, look.Devices.Any(HasFailed));
-        pause = pause.Saw(began, Now, look.RunStatus, disks.Failed.Count > 0, any);
-        if (look.RunStatus == "running")
+        var (wasPaused, any) = (pause.IsPaused, polled.Devices.Any(HasFailed));
+        pause = pause.Observe(began, Now, polled.RunStatus, disks.Failed.Count > 0, any);
+        if (polled.RunStatus == "running")
             resumeTrouble = "";
-        if (pause.Stands && !stood)
+        if (pause.IsPaused && !wasPaused)
             instruments.Paused(byError: true);
-        if (pause.Judge(Now) is PauseVerdict.Kill)
+        if (pause.Decide(Now) is PauseDecision.Kill)
             Kill();
-        else if (look.RunStatus == "io-error" && any && !resuming)
+        else if (polled.RunStatus == "io-error" && any && !resuming)
             Resume();
     }
 
@@ -53,49 +53,49 @@ public sealed partial class GuestWatch
             return;
         }
         resuming = true;
-        if (pause.Judge(Now) is not PauseVerdict.Try)
+        if (pause.Decide(Now) is not PauseDecision.Try)
         {
-            AskWhetherToResume(current, new Dictionary<VolumeKey, StorageVerdict>(), Now);
+            AskWhetherToResume(current, new Dictionary<VolumeKey, StorageHealth>(), Now);
             return;
         }
         var (failed, began) = (disks.Failed.Distinct().ToArray(), Now);
         Begin(async () =>
         {
-            var verdicts = await Task.WhenAll(failed.Select(ProbeAsync));
-            return () => AskWhetherToResume(current, failed.Zip(verdicts).ToDictionary(), began);
+            var decisions = await Task.WhenAll(failed.Select(ProbeAsync));
+            return () => AskWhetherToResume(current, failed.Zip(decisions).ToDictionary(), began);
         }, current, FinishResume);
     }
 
-    private void AskWhetherToResume(IGuestSession current, IReadOnlyDictionary<VolumeKey, StorageVerdict> probed, TimeSpan began) =>
+    private void AskWhetherToResume(IGuestSession current, IReadOnlyDictionary<VolumeKey, StorageHealth> probed, TimeSpan began) =>
         Begin(async () =>
     {
         var before = runChanges;
-        var (word, devices) = await current.RunStateAsync(stop);
+        var (status, devices) = await current.RunStateAsync(stop);
         return () =>
         {
             var byError = devices.Any(HasFailed);
-            var verdict = ResumeRule.Judge(word, devices, disks.HasSpace, node => AfterError(node, probed, Now - began));
+            var decision = ResumeRule.Decide(status, devices, disks.HasSpace, node => AfterError(node, probed, Now - began));
             // If the run state has changed, the probes belong to an earlier pause. The next poll evaluates the new one.
-            if (byError && before != runChanges && verdict is ResumeVerdict.Continue)
+            if (byError && before != runChanges && decision is ResumeDecision.Continue)
                 FinishResume("");
             else
-                Resume(current, verdict, byError, before == runChanges);
+                Resume(current, decision, byError, before == runChanges);
         };
     }, current, FinishResume);
 
-    private StorageVerdict? AfterError(string nodeName, IReadOnlyDictionary<VolumeKey, StorageVerdict> probed, TimeSpan age) =>
+    private StorageHealth? AfterError(string nodeName, IReadOnlyDictionary<VolumeKey, StorageHealth> probed, TimeSpan age) =>
         disks.VolumeOf(nodeName) is not { } volume ? null
         // Check the policy again: a slow probe may have outlasted the kill timeout.
-        : pause.Judge(Now) switch
+        : pause.Decide(Now) switch
         {
-            PauseVerdict.Hold hold => new StorageVerdict.Broken(hold.Reason),
+            PauseDecision.Hold hold => new StorageHealth.Broken(hold.Reason),
             // R12: ignore an old probe result (QEMU was slow, or this process stalled): the host id may have been lost since.
-            PauseVerdict.Try when age <= 2 * options.ProbeTimeout && probed.TryGetValue(volume, out var verdict) => verdict,
-            _ => new StorageVerdict.Broken("its storage will be checked again shortly"),
+            PauseDecision.Try when age <= 2 * options.ProbeTimeout && probed.TryGetValue(volume, out var decision) => decision,
+            _ => new StorageHealth.Broken("its storage will be checked again shortly"),
         };
 
     /// <summary>Treats an exception or a timeout as broken storage.</summary>
-    private async Task<StorageVerdict> ProbeAsync(VolumeKey volume)
+    private async Task<StorageHealth> ProbeAsync(VolumeKey volume)
     {
         using var timeout = new CancellationTokenSource(options.ProbeTimeout, clock);
         using var stopping = stop.UnsafeRegister(source => ((CancellationTokenSource)source!).Cancel(), timeout);
@@ -105,20 +105,20 @@ public sealed partial class GuestWatch
         }
         catch (OperationCanceledException)
         {
-            return new StorageVerdict.Broken($"its storage did not respond within {options.ProbeTimeout.TotalSeconds:0.#} s");
+            return new StorageHealth.Broken($"its storage did not respond within {options.ProbeTimeout.TotalSeconds:0.#} s");
         }
         catch (Exception error)
         {
             MonitorTrace.PortFailed?.Invoke(error);
-            return new StorageVerdict.Broken(error.Message);
+            return new StorageHealth.Broken(error.Message);
         }
     }
 
-    private void Resume(IGuestSession current, ResumeVerdict verdict, bool byError, bool sameRun)
+    private void Resume(IGuestSession current, ResumeDecision decision, bool byError, bool sameRun)
     {
-        switch (verdict)
+        switch (decision)
         {
-            case ResumeVerdict.Continue:
+            case ResumeDecision.Continue:
                 Begin(async () =>
                 {
                     var sent = Now;
@@ -133,11 +133,11 @@ public sealed partial class GuestWatch
                     };
                 }, current, trouble => FinishResume($"its disks are ready, but the guest could not be resumed: {trouble}"));
                 break;
-            case ResumeVerdict.Runs when sameRun:
+            case ResumeDecision.Runs when sameRun:
                 disks.Resumed();
                 FinishResume("");
                 break;
-            case ResumeVerdict.Leave leave:
+            case ResumeDecision.Leave leave:
                 FinishResume(leave.Reason);
                 break;
             default:
@@ -163,22 +163,22 @@ public sealed partial class GuestWatch
         Begin(async () =>
         {
             var before = runChanges;
-            var (word, devices) = await current.RunStateAsync(stop);
+            var (status, devices) = await current.RunStateAsync(stop);
             return () =>
             {
                 // Another client may have resumed or paused the guest since the poll.
-                var isSamePause = word == "io-error" && devices.Any(HasFailed) && before == runChanges;
-                if (isSamePause && pause.Judge(Now) is PauseVerdict.Kill verdict)
-                    Quit(current, verdict.Stood);
+                var isSamePause = status == "io-error" && devices.Any(HasFailed) && before == runChanges;
+                if (isSamePause && pause.Decide(Now) is PauseDecision.Kill decision)
+                    Quit(current, decision.PausedFor);
                 else
                     killing = false;
             };
         }, current, trouble => (killing, resumeTrouble) = (false, $"it was paused for too long, but could not be killed: {trouble}"));
     }
 
-    private void Quit(IGuestSession current, TimeSpan stood)
+    private void Quit(IGuestSession current, TimeSpan pausedFor)
     {
-        killed = $"killed by its policy: it was paused on a storage error for {stood.TotalSeconds:0} s";
+        killed = $"killed by its policy: it was paused on a storage error for {pausedFor.TotalSeconds:0} s";
         instruments.Kills.Add(1);
         // R16: the failed requests are queued in the guest's device, not in the storage, so quitting does not wait for them.
         Begin(async () =>

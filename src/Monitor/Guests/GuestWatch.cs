@@ -23,12 +23,12 @@ public sealed partial class GuestWatch
         Channel.CreateUnbounded<Action>(new() { AllowSynchronousContinuations = true, SingleReader = true });
 
     private CancellationToken stop;
-    private ITimer? lookTimer;
+    private ITimer? pollTimer;
     private volatile IGuestSession? session;
     private long sessions, runChanges;
-    private bool looked, looking, lookAgain;
-    private BlockLook? lastLook;
-    private string runStatus = "unknown", lookTrouble = "";
+    private bool hasPolled, polling, pollAgain;
+    private BlockState? lastPoll;
+    private string runStatus = "unknown", pollTrouble = "";
     private volatile GuestState state;
 
     /// <param name="transport">Connects to a dedicated QMP socket, because QEMU serves one client per socket.</param>
@@ -69,7 +69,7 @@ public sealed partial class GuestWatch
     {
         this.stop = stop;
         disks.Stop = stop;
-        using var timer = lookTimer = clock.CreateTimer(_ => Post(Look), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        using var timer = pollTimer = clock.CreateTimer(_ => Post(Poll), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         var following = FollowSessionsAsync();
         try
         {
@@ -94,17 +94,17 @@ public sealed partial class GuestWatch
         disks.Grew(volume, allocatedBytes);
         // A write was held, so the guest is faster than the last poll showed.
         if (connection is BorrowedMonitor && disks.VirtualBytes.ContainsKey(volume))
-            Look();
+            Poll();
     });
 
     /// <summary>Polls the guest's disks immediately, for example after a hotplug, for which QEMU sends no event.</summary>
-    public void LookNow() => Post(Look);
+    public void PollNow() => Post(Poll);
 
     /// <summary>Rereads the sizes of the guest's disks after a change, and forgets the disks that are gone.</summary>
-    public void LookAnew() => Post(() =>
+    public void RefreshDisks() => Post(() =>
     {
         disks.ForgetSizes();
-        Look();
+        Poll();
     });
 
     /// <summary>Raw QMP commands on the current session; null if there is none, or if the socket is borrowed.</summary>
@@ -122,15 +122,15 @@ public sealed partial class GuestWatch
 
     private void Publish()
     {
-        var connected = session is not null && looked;
-        var words = session is null ? killed.Length > 0 ? killed : connection.Trouble : lookTrouble.Length > 0 ? lookTrouble : resumeTrouble;
-        state = new(name, connected, session is null ? "unknown" : runStatus, words, sessions, disks.Snapshot(), pause.Policy, pause.Stands)
+        var connected = session is not null && hasPolled;
+        var detail = session is null ? killed.Length > 0 ? killed : connection.Trouble : pollTrouble.Length > 0 ? pollTrouble : resumeTrouble;
+        state = new(name, connected, session is null ? "unknown" : runStatus, detail, sessions, disks.Snapshot(), pause.Policy, pause.IsPaused)
         {
             VirtualBytes = disks.VirtualBytes,
-            InternalSnapshots = lastLook?.InternalSnapshots ?? 0,
+            InternalSnapshots = lastPoll?.InternalSnapshots ?? 0,
             Covered = disks.Covered,
-            Files = lastLook?.Files ?? [],
-            IsUnreadable = session is not null && !looked && lookTrouble.Length > 0,
+            Files = lastPoll?.Files ?? [],
+            IsUnreadable = session is not null && !hasPolled && pollTrouble.Length > 0,
         };
         Changed?.Invoke(state);
     }
@@ -143,7 +143,7 @@ public sealed partial class GuestWatch
             try
             {
                 await foreach (var happened in opened.EventsAsync(stop))
-                    Post(() => Take(opened, happened));
+                    Post(() => Handle(opened, happened));
             }
             catch (QmpSessionException ended)
             {
@@ -157,12 +157,12 @@ public sealed partial class GuestWatch
 
     private void Begin(IGuestSession opened)
     {
-        (session, looked, looking, lookAgain, lookTrouble) = (opened, false, false, false, "");
-        lastLook = null;
+        (session, hasPolled, polling, pollAgain, pollTrouble) = (opened, false, false, false, "");
+        lastPoll = null;
         BeginPauses();
         sessions++;
         instruments.Sessions.Add(1);
-        Look();
+        Poll();
     }
 
     private void Lose(IGuestSession ended, string reason)
@@ -174,7 +174,7 @@ public sealed partial class GuestWatch
         disks.DetachAll($"the monitor connection was lost: {reason}");
     }
 
-    private void Take(IGuestSession from, GuestEvent happened)
+    private void Handle(IGuestSession from, GuestEvent happened)
     {
         if (session != from)
             return;
@@ -186,7 +186,7 @@ public sealed partial class GuestWatch
             case GuestEvent.IoError error:
                 runChanges++;
                 if (error.PausedForSpace && !disks.NoSpace(error.Node, error.Timestamp))
-                    Look(); // the disk may have been hotplugged since the last poll
+                    Poll(); // the disk may have been hotplugged since the last poll
                 break;
             case GuestEvent.Resumed:
                 (runChanges, runStatus, resumeTrouble, pause) = (runChanges + 1, "running", "", pause.Interrupted());
@@ -194,10 +194,10 @@ public sealed partial class GuestWatch
                 break;
             case GuestEvent.Paused:
                 runChanges++;
-                Look();
+                Poll();
                 break;
             case GuestEvent.DisksChanged:
-                Look();
+                Poll();
                 break;
         }
     }
@@ -205,62 +205,62 @@ public sealed partial class GuestWatch
     /// <summary>
     /// Polls the guest's full state: on connecting, after block graph changes, and periodically in case an event was lost.
     /// </summary>
-    private void Look()
+    private void Poll()
     {
         if (session is not { } current)
             return;
-        if (looking)
+        if (polling)
         {
-            lookAgain = true;
+            pollAgain = true;
             return;
         }
-        looking = true;
-        disks.BeginLook();
+        polling = true;
+        disks.BeginPoll();
         Begin(async () =>
         {
-            var (before, began, last) = (runChanges, Now, lastLook);
+            var (before, began, last) = (runChanges, Now, lastPoll);
             try
             {
-                var look = await current.LookAsync(last, stop);
-                return () => Seen(look, began, before == runChanges);
+                var polled = await current.PollAsync(last, stop);
+                return () => ApplyPoll(polled, began, before == runChanges);
             }
             catch (QmpCommandException refused) when (refused.ErrorClass == "CommandNotFound")
             {
                 return () =>
                 {
-                    lookTrouble = NoGuest;
-                    FinishLook(options.PollInterval);
+                    pollTrouble = NoGuest;
+                    FinishPoll(options.PollInterval);
                 };
             }
         }, current, trouble =>
         {
-            lookTrouble = $"cannot read the guest's disks: {trouble}";
-            FinishLook(options.UnarmedPollInterval);
+            pollTrouble = $"cannot read the guest's disks: {trouble}";
+            FinishPoll(options.UnarmedPollInterval);
         });
     }
 
-    private void Seen(BlockLook look, TimeSpan began, bool sameRun)
+    private void ApplyPoll(BlockState polled, TimeSpan began, bool sameRun)
     {
-        (runStatus, lastLook) = (look.RunStatus, look);
-        (looked, lookTrouble) = (true, "");
+        (runStatus, lastPoll) = (polled.RunStatus, polled);
+        (hasPolled, pollTrouble) = (true, "");
         // A pause or resume during the poll makes the polled pause state stale, so poll again.
-        disks.Seen(look, sameRun);
+        disks.ApplyPoll(polled, sameRun);
         if (sameRun)
-            SeenRun(look, began);
-        lookAgain |= !sameRun;
-        FinishLook(disks.NeedPolling || NeedsClosePolling ? options.UnarmedPollInterval : options.PollInterval);
+            ApplyRunState(polled, began);
+        pollAgain |= !sameRun;
+        FinishPoll(disks.NeedPolling || NeedsClosePolling ? options.UnarmedPollInterval : options.PollInterval);
     }
 
-    private void FinishLook(TimeSpan next)
+    private void FinishPoll(TimeSpan next)
     {
-        looking = false;
-        if (lookAgain)
+        polling = false;
+        if (pollAgain)
         {
-            lookAgain = false;
-            Look();
+            pollAgain = false;
+            Poll();
             return;
         }
-        lookTimer!.Change(next, Timeout.InfiniteTimeSpan);
+        pollTimer!.Change(next, Timeout.InfiniteTimeSpan);
     }
 
     private void SetThreshold(GuestDisk disk, long offsetBytes)
@@ -275,7 +275,7 @@ public sealed partial class GuestWatch
         }, current, trouble =>
         {
             disks.ThresholdFailed(disk, $"the threshold of node {node} was not set: {trouble}");
-            lookTimer!.Change(options.UnarmedPollInterval, Timeout.InfiniteTimeSpan);
+            pollTimer!.Change(options.UnarmedPollInterval, Timeout.InfiniteTimeSpan);
         });
     }
 

@@ -18,7 +18,7 @@ public sealed record GuestWatchOptions
     public TimeSpan UnarmedPollInterval { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>An extend request without a reply within this time is treated as refused, and retried.</summary>
-    public TimeSpan AskTimeout { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Storage that does not answer a probe within this time is treated as broken. The next poll probes it again.</summary>
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromSeconds(5);
@@ -26,7 +26,7 @@ public sealed record GuestWatchOptions
     /// <summary>The initial policy; <see cref="GuestWatch.Use"/> changes it.</summary>
     public PausePolicy Pauses { get; init; } = PausePolicy.Default;
 
-    public BackOff AskAgain { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
+    public BackOff Retry { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 
     public BackOff Reconnect { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
 

@@ -15,7 +15,7 @@ public interface IGuestSession
     IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop);
 
     /// <param name="last">The result of the previous poll; null for the first.</param>
-    ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop);
+    ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop);
 
     Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop);
 

@@ -52,14 +52,14 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
                     yield return known;
         }
 
-        public ValueTask<BlockLook> LookAsync(BlockLook? last, CancellationToken stop) => BlockLook.TakeAsync(qmp, last, stop);
+        public ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) => BlockState.QueryAsync(qmp, last, stop);
 
         public async Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop)
         {
             var status = qmp.ExecuteAsync("query-status", null, stop).AsTask();
             var devices = qmp.ExecuteAsync("query-block", null, stop).AsTask();
             await Task.WhenAll(status, devices);
-            return ((await status).Text("status") ?? "unknown", BlockLook.ReadDevices(await devices));
+            return ((await status).Text("status") ?? "unknown", BlockState.ReadDevices(await devices));
         }
 
         public async Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>

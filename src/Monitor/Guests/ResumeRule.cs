@@ -1,17 +1,17 @@
 namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>Whether a guest that QEMU has paused may be resumed.</summary>
-public abstract record ResumeVerdict
+public abstract record ResumeDecision
 {
-    private ResumeVerdict() { }
+    private ResumeDecision() { }
 
-    public sealed record Continue : ResumeVerdict;
+    public sealed record Continue : ResumeDecision;
 
     /// <summary>The guest is already running.</summary>
-    public sealed record Runs : ResumeVerdict;
+    public sealed record Runs : ResumeDecision;
 
     /// <param name="Reason">Why the guest stays paused; shown to the user.</param>
-    public sealed record Leave(string Reason) : ResumeVerdict;
+    public sealed record Leave(string Reason) : ResumeDecision;
 }
 
 /// <summary>
@@ -21,24 +21,24 @@ public static class ResumeRule
 {
     /// <param name="hasSpace">Whether the volume under a device's node has space again; null if it is not in this pool.</param>
     /// <param name="storage">Whether failed requests to a device's node may be retried; null if its volume is not in this pool.</param>
-    public static ResumeVerdict Judge(
-        string runStatus, IReadOnlyList<DeviceStatus> devices, Func<string, bool?> hasSpace, Func<string, StorageVerdict?> storage)
+    public static ResumeDecision Decide(
+        string runStatus, IReadOnlyList<DeviceStatus> devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?> storage)
     {
         // "running" may be stale: QEMU sends BLOCK_IO_ERROR before it stops the vCPUs.
         if (runStatus is not ("io-error" or "running"))
-            return new ResumeVerdict.Leave(
+            return new ResumeDecision.Leave(
                 $"its disks are ready, but the guest is '{runStatus}' for another reason; it resumes when that state clears");
         foreach (var device in devices)
             if ((device.IoStatus switch { "failed" => AfterError(device, storage), "nospace" => AfterFull(device, hasSpace), _ => null }) is { } reason)
-                return new ResumeVerdict.Leave(reason);
+                return new ResumeDecision.Leave(reason);
         return runStatus == "running" && devices.All(device => device.IoStatus is not ("nospace" or "failed"))
-            ? new ResumeVerdict.Runs() : new ResumeVerdict.Continue();
+            ? new ResumeDecision.Runs() : new ResumeDecision.Continue();
     }
 
-    private static string? AfterError(DeviceStatus device, Func<string, StorageVerdict?> storage) => storage(device.NodeName) switch
+    private static string? AfterError(DeviceStatus device, Func<string, StorageHealth?> storage) => storage(device.NodeName) switch
     {
         null => $"device {device.Name} stopped with an I/O error and is not served by this pool; repair its storage, then resume the guest",
-        StorageVerdict.Broken broken => $"device {device.Name} stopped with an I/O error: {broken.Reason}",
+        StorageHealth.Broken broken => $"device {device.Name} stopped with an I/O error: {broken.Reason}",
         _ => null,
     };
 

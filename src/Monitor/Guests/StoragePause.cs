@@ -1,21 +1,21 @@
 namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>What to do with a guest that is paused on a storage error.</summary>
-public abstract record PauseVerdict
+public abstract record PauseDecision
 {
-    private PauseVerdict() { }
+    private PauseDecision() { }
 
     /// <summary>The guest is not paused on a storage error.</summary>
-    public sealed record Nothing : PauseVerdict;
+    public sealed record Nothing : PauseDecision;
 
     /// <summary>The guest may be resumed if its storage has recovered.</summary>
-    public sealed record Try : PauseVerdict;
+    public sealed record Try : PauseDecision;
 
     /// <param name="Reason">Why the guest stays paused; shown to the user.</param>
-    public sealed record Hold(string Reason) : PauseVerdict;
+    public sealed record Hold(string Reason) : PauseDecision;
 
-    /// <param name="Stood">How long the guest has been observed to be paused.</param>
-    public sealed record Kill(TimeSpan Stood) : PauseVerdict;
+    /// <param name="PausedFor">How long the guest has been observed to be paused.</param>
+    public sealed record Kill(TimeSpan PausedFor) : PauseDecision;
 }
 
 /// <summary>Tracks how long a guest has been paused on a storage error, and applies its policy. Immutable.</summary>
@@ -38,48 +38,48 @@ public sealed record StoragePause(PausePolicy Policy)
 
     private TimeSpan? RanAt { get; init; }
 
-    private TimeSpan? StoodAt { get; init; }
+    private TimeSpan? PausedAt { get; init; }
 
     private int Tries { get; init; }
 
     private TimeSpan TriedAt { get; init; }
 
-    public bool Stands => StoodAt is not null;
+    public bool IsPaused => PausedAt is not null;
 
     /// <param name="began">When the poll started; the state that it reports is no older than this.</param>
     /// <param name="ours">A disk of this pool has failed.</param>
     /// <param name="any">Any of the guest's disks has failed.</param>
-    public StoragePause Saw(TimeSpan began, TimeSpan now, string runStatus, bool ours, bool any) => runStatus switch
+    public StoragePause Observe(TimeSpan began, TimeSpan now, string runStatus, bool ours, bool any) => runStatus switch
     {
-        "running" => this with { RanAt = began, StoodAt = null, Tries = began - TriedAt >= Settled ? 0 : Tries },
+        "running" => this with { RanAt = began, PausedAt = null, Tries = began - TriedAt >= Settled ? 0 : Tries },
         // A volume that this host has lost is not counted as this pool's, but the guest's pause continues.
-        "io-error" when ours || any && Stands => this with { StoodAt = StoodAt ?? now },
-        _ => this with { StoodAt = null },
+        "io-error" when ours || any && IsPaused => this with { PausedAt = PausedAt ?? now },
+        _ => this with { PausedAt = null },
     };
 
     /// <summary>Restarts the timing of the pause, because the guest was resumed or the monitor connection was lost.</summary>
-    public StoragePause Interrupted() => this with { StoodAt = null };
+    public StoragePause Interrupted() => this with { PausedAt = null };
 
     /// <param name="sent">The time just before the resume command was sent; the guest ran after it.</param>
-    public StoragePause Continued(TimeSpan sent) => this with { RanAt = sent, StoodAt = null, Tries = Tries + 1, TriedAt = sent };
+    public StoragePause Continued(TimeSpan sent) => this with { RanAt = sent, PausedAt = null, Tries = Tries + 1, TriedAt = sent };
 
-    public PauseVerdict Judge(TimeSpan now)
+    public PauseDecision Decide(TimeSpan now)
     {
-        if (StoodAt is not { } stood)
-            return new PauseVerdict.Nothing();
+        if (PausedAt is not { } paused)
+            return new PauseDecision.Nothing();
         if (Policy.Behavior is ResumeBehavior.LeavePaused)
-            return new PauseVerdict.Hold("its policy leaves it paused; repair its storage, then resume it");
+            return new PauseDecision.Hold("its policy leaves it paused; repair its storage, then resume it");
         if (Policy.Behavior is ResumeBehavior.Kill)
         {
-            if (now - stood >= Policy.KillAfter)
-                return new PauseVerdict.Kill(now - stood);
+            if (now - paused >= Policy.KillAfter)
+                return new PauseDecision.Kill(now - paused);
             if (RanAt is not { } ran || now - ran >= Policy.KillAfter)
-                return new PauseVerdict.Hold($"it may have been paused for {Policy.KillAfter.TotalSeconds:0} s and restarted on another "
-                    + $"host; it will be killed in {(stood + Policy.KillAfter - now).TotalSeconds:0} s");
+                return new PauseDecision.Hold($"it may have been paused for {Policy.KillAfter.TotalSeconds:0} s and restarted on another "
+                    + $"host; it will be killed in {(paused + Policy.KillAfter - now).TotalSeconds:0} s");
         }
         return Tries > 0 && now - TriedAt < TryAgain.After(Tries)
-            ? new PauseVerdict.Hold($"it was resumed {Tries} times and paused again each time; "
+            ? new PauseDecision.Hold($"it was resumed {Tries} times and paused again each time; "
                 + $"the next attempt is within {TryAgain.After(Tries).TotalSeconds:0} s")
-            : new PauseVerdict.Try();
+            : new PauseDecision.Try();
     }
 }

@@ -3,8 +3,8 @@ using OvirtSpm.Monitor.Guests;
 
 namespace OvirtSpm.Monitor.Orders;
 
-/// <param name="IsWhole">The bitmap is recording and consistent, so it covers every write since its creation.</param>
-public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsWhole);
+/// <param name="IsComplete">The bitmap is recording and consistent, so it covers every write since its creation.</param>
+public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsComplete);
 
 /// <summary>One image that QEMU has open.</summary>
 /// <param name="Node">The name of the image's format node.</param>

@@ -10,13 +10,13 @@ public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
 {
     private const int LongestAnswerBytes = 64 << 10;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);
 
     /// <exception cref="IOException">The agent did not reply; it may still execute the command.</exception>
     /// <exception cref="QmpCommandException">The agent rejected the command. A failed freeze leaves nothing frozen.</exception>
     public async Task RunAsync(string command)
     {
-        using var limit = new CancellationTokenSource(Patience, clock);
+        using var limit = new CancellationTokenSource(ReplyTimeout, clock);
         try
         {
             await using var stream = await transport.ConnectAsync(limit.Token);
@@ -38,7 +38,7 @@ public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
         }
         catch (OperationCanceledException)
         {
-            throw new IOException($"the guest agent did not respond within {Patience.TotalSeconds:0} s");
+            throw new IOException($"the guest agent did not respond within {ReplyTimeout.TotalSeconds:0} s");
         }
     }
 }

@@ -57,9 +57,9 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
     /// <summary>Queries the state of the latest migration to or from this QEMU.</summary>
     public async Task<(string Status, double Progress, string? Error)> MigrationAsync()
     {
-        var told = await RunAsync("query-migrate");
-        var (left, all) = (told.Member("ram")?.Number("remaining") ?? 0, told.Member("ram")?.Number("total") ?? 0);
-        return (told.Text("status") ?? "none", all > 0 ? 1 - (double)left / all : 0, told.Text("error-desc"));
+        var reply = await RunAsync("query-migrate");
+        var (left, all) = (reply.Member("ram")?.Number("remaining") ?? 0, reply.Member("ram")?.Number("total") ?? 0);
+        return (reply.Text("status") ?? "none", all > 0 ? 1 - (double)left / all : 0, reply.Text("error-desc"));
     }
 
     public async Task<IReadOnlyList<BlockJob>> JobsAsync() =>
@@ -68,7 +68,7 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
             job.Text("device") ?? "", job.Text("type") ?? "", job.Text("status") ?? "", job.Text("io-status") ?? "ok", job.Number("offset") ?? 0, job.Number("len") ?? 0, job.Text("error"), job.Flag("busy"))),
     ];
 
-    /// <returns>Null while a stream job exists, because the query could crash QEMU; see <see cref="Guests.BlockLook"/>.</returns>
+    /// <returns>Null while a stream job exists, because the query could crash QEMU; see <see cref="Guests.BlockState"/>.</returns>
     public async Task<BlockGraph?> GraphAsync() => (await JobsAsync()).Any(job => job.Type == "stream") ? null : BlockGraph.Read(
         await RunAsync("query-named-block-nodes", new { Flat = true }), await RunAsync("x-debug-query-block-graph"),
         await RunAsync("query-block"), await RunAsync("query-block-exports"));
@@ -77,11 +77,11 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
     /// <remarks>In QEMU 7.2, "flush" fails silently. "reopen" without options also flushes, and does report a failure.</remarks>
     public async Task FlushAsync(string node)
     {
-        foreach (var verb in (string[])["flush", "reopen"])
+        foreach (var command in (string[])["flush", "reopen"])
         {
-            var said = JsonText.Of(await RunAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} {verb}" }))?.Trim() ?? "";
-            if (verb == "flush" ? said.Length > 0 : said.Contains("flush", StringComparison.OrdinalIgnoreCase))
-                throw new QmpCommandException("flush", "GenericError", said);
+            var output = JsonText.Of(await RunAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} {command}" }))?.Trim() ?? "";
+            if (command == "flush" ? output.Length > 0 : output.Contains("flush", StringComparison.OrdinalIgnoreCase))
+                throw new QmpCommandException("flush", "GenericError", output);
         }
     }
 }

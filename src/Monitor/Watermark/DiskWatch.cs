@@ -115,27 +115,27 @@ public sealed record DiskWatch
 
     public DiskStep Step(DiskInput input) => input switch
     {
-        DiskInput.Attached attached => Attach(attached).Judge(),
+        DiskInput.Attached attached => Attach(attached).Decide(),
         DiskInput.Detached detached when Attached => new(
             this with { Attached = false, Trouble = detached.Reason, ThresholdBytes = null, SettingBytes = null }, []),
         DiskInput.ThresholdPassed passed when Attached =>
-            (this with { HighestBytes = Math.Max(HighestBytes, passed.EndBytes), ThresholdBytes = null }).Judge(),
-        DiskInput.NoSpace when Attached && !Paused => Pause().Judge(),
-        DiskInput.Resumed when Paused => (this with { Paused = false, ResumeAsked = false }).Judge(),
+            (this with { HighestBytes = Math.Max(HighestBytes, passed.EndBytes), ThresholdBytes = null }).Decide(),
+        DiskInput.NoSpace when Attached && !Paused => Pause().Decide(),
+        DiskInput.Resumed when Paused => (this with { Paused = false, ResumeAsked = false }).Decide(),
         DiskInput.Extended answer when IsOpen(answer.Request) => answer.AllocatedBytes > AllocatedAtAskBytes
-            ? (this with { Request = Ask.None }).Grow(answer.AllocatedBytes).Judge()
+            ? (this with { Request = Ask.None }).Grow(answer.AllocatedBytes).Decide()
             : Refuse($"the SPM reported {answer.AllocatedBytes} bytes, but the volume already had {AllocatedAtAskBytes}"),
         DiskInput.Refused refused when IsOpen(refused.Request) => Refuse(refused.Reason),
         DiskInput.RetryDue due when due.Request == LastRequest && Request is Ask.Waiting =>
-            (this with { Request = Ask.None, Trouble = "" }).Judge(),
-        DiskInput.Grew grew when grew.AllocatedBytes > AllocatedBytes => Grow(grew.AllocatedBytes).Judge(),
+            (this with { Request = Ask.None, Trouble = "" }).Decide(),
+        DiskInput.Grew grew when grew.AllocatedBytes > AllocatedBytes => Grow(grew.AllocatedBytes).Decide(),
         DiskInput.ThresholdSet set when SettingBytes == set.OffsetBytes => (this with
         {
             SettingBytes = null, ThresholdBytes = set.OffsetBytes > 0 ? set.OffsetBytes : null,
-        }).Judge(),
+        }).Decide(),
         DiskInput.ThresholdFailed failed when SettingBytes is not null =>
-            (this with { SettingBytes = null, ThresholdBytes = null, Trouble = failed.Reason }).Judge(),
-        DiskInput.Polled polled when Attached => Look(polled).Judge(),
+            (this with { SettingBytes = null, ThresholdBytes = null, Trouble = failed.Reason }).Decide(),
+        DiskInput.Polled polled when Attached => ApplyPoll(polled).Decide(),
         _ => new(this, []), // late, duplicate, or about a node that is gone
     };
 
@@ -183,7 +183,7 @@ public sealed record DiskWatch
         Trouble = Attached ? "" : Trouble,
     };
 
-    private DiskWatch Look(DiskInput.Polled polled) => this with
+    private DiskWatch ApplyPoll(DiskInput.Polled polled) => this with
     {
         HighestBytes = Math.Max(HighestBytes, polled.HighestBytes),
         ThresholdBytes = polled.ArmedBytes is { } armed && SettingBytes is null ? armed > 0 ? armed : null : ThresholdBytes,
@@ -192,7 +192,7 @@ public sealed record DiskWatch
     };
 
     /// <summary>Applies the growth policy, and decides whether to request an extend, set the threshold or resume the guest.</summary>
-    private DiskStep Judge()
+    private DiskStep Decide()
     {
         if (!Attached)
             return new(this, []);

@@ -12,7 +12,7 @@ namespace OvirtSpm.Node.Auth;
 sealed class Authority : IDisposable
 {
     /// <summary>The longest certificate lifetime that browsers accept.</summary>
-    static readonly TimeSpan Lasts = TimeSpan.FromDays(397);
+    static readonly TimeSpan Validity = TimeSpan.FromDays(397);
 
     /// <summary>Certificates are backdated, so that a client with a slow clock accepts them.</summary>
     static readonly DateTimeOffset begin = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -92,7 +92,7 @@ sealed class Authority : IDisposable
         request.CertificateExtensions.Add(called.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        using var signed = request.Create(certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Lasts, RandomNumberGenerator.GetBytes(16));
+        using var signed = request.Create(certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Validity, RandomNumberGenerator.GetBytes(16));
         return SslStreamCertificateContext.Create(signed.CopyWithPrivateKey(own), null, offline: true);
     }
 

@@ -17,33 +17,33 @@ namespace OvirtSpm.Node.Auth;
 /// <param name="others">Requests the key from the other hosts in turn, and yields each reply.</param>
 /// <param name="names">Returns this host's names and addresses.</param>
 sealed class AuthorityKeeper(
-    IControlArea ground, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others,
+    IControlArea controlArea, string state, Func<ILeadingPool?> leading, Func<CancellationToken, IAsyncEnumerable<string>> others,
     Func<IReadOnlyCollection<string>> names,
     TimeProvider clock, ILogger log) : IRemoteAuth
 {
     /// <summary>The poll intervals before and after this host has obtained the CA key.</summary>
-    static readonly TimeSpan Seeking = TimeSpan.FromSeconds(2), Looking = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2), PollInterval = TimeSpan.FromSeconds(3);
 
     /// <summary>The certificate is reissued regularly, because a host's names and addresses can change.</summary>
     static readonly TimeSpan SignEvery = TimeSpan.FromDays(1);
 
     /// <summary>Failed attempts before a warning. When hosts start together, one may request the key before another has it.</summary>
-    const int PatientLooks = 15;
+    const int WarnAfterAttempts = 15;
 
-    readonly AccessStore store = new(ground);
-    readonly TokenValidator tokens = new(new AccessStore(ground), clock);
+    readonly AccessStore store = new(controlArea);
+    readonly TokenValidator tokens = new(new AccessStore(controlArea), clock);
     readonly SemaphoreSlim one = new(1);
     volatile Authority? own;
     volatile SslStreamCertificateContext? signed;
     long signedAt;
-    int inVain;
+    int failures;
 
-    public SslStreamCertificateContext? Shown => Instead?.Context ?? signed;
+    public SslStreamCertificateContext? WebCertificate => Custom?.Context ?? signed;
 
-    public SslStreamCertificateContext? Signed => signed;
+    public SslStreamCertificateContext? PoolCertificate => signed;
 
     /// <summary>The administrator's certificate, which browsers get instead of the one signed by the pool's CA.</summary>
-    public OwnCertificate? Instead { get; init; }
+    public OwnCertificate? Custom { get; init; }
 
     public string? Key => own?.Key;
 
@@ -51,7 +51,7 @@ sealed class AuthorityKeeper(
     public AuthorityReply? Trusted => own?.Reply;
 
     /// <summary>A warning for the operator; null if there is no problem.</summary>
-    public string? Problem => inVain > PatientLooks
+    public string? Problem => failures > WarnAfterAttempts
         ? "remote clients cannot be served: no running host has the key of the pool's CA. Start the hosts that had it, or create a new CA "
             + "with 'spm access ca --renew'"
         : null;
@@ -69,13 +69,13 @@ sealed class AuthorityKeeper(
         {
             try
             {
-                await LookAsync(stop);
+                await RefreshAsync(stop);
             }
             catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
             {
-                log.Say($"the pool's CA: {later.Message}");
+                log.Info($"the pool's CA: {later.Message}");
             }
-            await Task.Delay(own is null ? Seeking : Looking, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(own is null ? RetryInterval : PollInterval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -86,18 +86,18 @@ sealed class AuthorityKeeper(
         try
         {
             var before = (await store.ReadAuthorityAsync()).Newest;
-            made = (await MakeAsync(GrantList.PinOf(before), Authority.Create(ground.Superblock.Pool))).Reply;
+            made = (await InstallAsync(GrantList.PinOf(before), Authority.Create(controlArea.Superblock.Pool))).Reply;
         }
         finally
         {
             one.Release();
         }
         // Give all hosts time to switch to the new CA, because the caller may contact any of them next.
-        await Task.Delay(Looking + Seeking, clock);
+        await Task.Delay(PollInterval + RetryInterval, clock);
         return made;
     }
 
-    async Task LookAsync(CancellationToken stop)
+    async Task RefreshAsync(CancellationToken stop)
     {
         await one.WaitAsync(stop);
         try
@@ -107,15 +107,15 @@ sealed class AuthorityKeeper(
                 if (leading() is not null)
                 {
                     // This also covers damage to both copies. Reusing the previous key then keeps all tokens valid.
-                    await MakeAsync(null, Authority.Create(ground.Superblock.Pool, Former()));
+                    await InstallAsync(null, Authority.Create(controlArea.Superblock.Pool, Former()));
                 }
                 return;
             }
             var pin = GrantList.PinOf(record)!;
             if (own?.Pin != pin || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
             {
-                var found = Read(pin, record.Certificate) ?? await AskAsync(record.Certificate, stop);
-                inVain = found is null ? inVain + 1 : 0;
+                var found = Read(pin, record.Certificate) ?? await FetchAsync(record.Certificate, stop);
+                failures = found is null ? failures + 1 : 0;
                 if (found is null)
                 {
                     return;
@@ -125,7 +125,7 @@ sealed class AuthorityKeeper(
             if (!own!.HasKeyUsage && leading() is not null)
             {
                 // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
-                await MakeAsync(pin, Authority.Create(ground.Superblock.Pool, own.Key));
+                await InstallAsync(pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
             }
             if (clock.GetElapsedTime(signedAt) >= SignEvery)
             {
@@ -139,17 +139,17 @@ sealed class AuthorityKeeper(
     }
 
     /// <summary>Saves the key locally before it publishes the certificate, so that a crash cannot leave a CA without a key.</summary>
-    async Task<Authority> MakeAsync(string? replaces, Authority made)
+    async Task<Authority> InstallAsync(string? replaces, Authority made)
     {
         PrivateFile.Write(FileOf(made.Pin), made.Key);
         await (leading() ?? throw Refusal.NotLeader(
             "this host is no longer the SPM. Try again.")).SetAuthorityAsync(made.Certificate, replaces);
-        inVain = 0;
+        failures = 0;
         Use(made);
         return made;
     }
 
-    async Task<Authority?> AskAsync(byte[] certificate, CancellationToken stop)
+    async Task<Authority?> FetchAsync(byte[] certificate, CancellationToken stop)
     {
         await foreach (var key in others(stop))
         {
@@ -181,7 +181,7 @@ sealed class AuthorityKeeper(
     string Folder => Path.Combine(state, "identity");
 
     /// <summary>Includes the pool's UUID, because the state directory may have been used for another pool.</summary>
-    string Prefix => $"authority-{ground.Superblock.Pool:N}-";
+    string Prefix => $"authority-{controlArea.Superblock.Pool:N}-";
 
     string FileOf(string pin) => Path.Combine(Folder, $"{Prefix}{pin}.key");
 

@@ -5,9 +5,9 @@ namespace OvirtSpm.Node.Auth;
 /// <summary>Fetches the CA key from the pool's other hosts, only over mutual TLS.</summary>
 sealed class AuthorityKeys(IMembers members, Membership membership)
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Patience };
+    readonly HttpClient http = new(new MemberHandler(members)) { Timeout = RequestTimeout };
 
     /// <returns>The key from each live host that has one.</returns>
     public async IAsyncEnumerable<string> AskAsync([EnumeratorCancellation] CancellationToken stop)

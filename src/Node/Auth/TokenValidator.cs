@@ -7,15 +7,15 @@ namespace OvirtSpm.Node.Auth;
 sealed class TokenValidator(AccessStore store, TimeProvider clock)
 {
     /// <summary>How long a revoked token stays valid in the cache, provided that the storage responds.</summary>
-    static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan CacheTime = TimeSpan.FromSeconds(5);
 
     /// <summary>The cache time when a token does not match. It is short, so that a new token works almost immediately.</summary>
-    static readonly TimeSpan Between = TimeSpan.FromMilliseconds(200);
+    static readonly TimeSpan MissCacheTime = TimeSpan.FromMilliseconds(200);
 
     /// <summary>After this wait the cached grant is used, so that hung storage does not lock out known users.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
-    readonly ConcurrentDictionary<int, Seen> seen = [];
+    readonly ConcurrentDictionary<int, CachedGrant> seen = [];
     readonly SemaphoreSlim guessing = new(1);
 
     /// <returns>Null if the token is not valid.</returns>
@@ -25,34 +25,34 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
         {
             return null;
         }
-        var (grant, hash) = (seen.GetOrAdd(token.Number, _ => new Seen()), Convert.FromHexString(AccessToken.HashOf(token.Secret)));
+        var (grant, hash) = (seen.GetOrAdd(token.Number, _ => new CachedGrant()), Convert.FromHexString(AccessToken.HashOf(token.Secret)));
         if (Matches(grant.Known, hash))
         {
-            await grant.LookAsync(() => store.ReadGrantAsync(token.Number), clock, Fresh);
+            await grant.RefreshAsync(() => store.ReadGrantAsync(token.Number), clock, CacheTime);
         }
         else
         {
-            await LookAsync(grant, token.Number, hash);
+            await RefreshAsync(grant, token.Number, hash);
         }
         return CallerOf(grant.Known, token, clock.GetUtcNow());
     }
 
     /// <returns>Null unless the grant is the token's, and is still valid.</returns>
     public static Caller? CallerOf(GrantRecord? grant, AccessToken token, DateTimeOffset now) =>
-        grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret))) && !grant.IsOver(now)
+        grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret))) && !grant.IsExpiredOrRevoked(now)
             ? new Caller(RoleOf(role), $"'{grant.Name}'", HasToken: true) : null;
 
     /// <summary>
     /// Lookups for unknown tokens are serialized, so that guessing tokens causes little I/O that competes with lease renewals.
     /// </summary>
-    async Task LookAsync(Seen grant, int number, byte[] hash)
+    async Task RefreshAsync(CachedGrant grant, int number, byte[] hash)
     {
         await guessing.WaitAsync();
         try
         {
             if (!Matches(grant.Known, hash))
             {
-                await grant.LookAsync(() => store.ReadGrantAsync(number), clock, Between);
+                await grant.RefreshAsync(() => store.ReadGrantAsync(number), clock, MissCacheTime);
             }
         }
         finally
@@ -73,7 +73,7 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
         _ => Role.None,
     };
 
-    sealed class Seen
+    sealed class CachedGrant
     {
         Task reading = Task.CompletedTask;
         long? readAt;
@@ -81,7 +81,7 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
 
         public GrantRecord? Known => known;
 
-        public Task LookAsync(Func<Task<GrantRecord?>> read, TimeProvider clock, TimeSpan age)
+        public Task RefreshAsync(Func<Task<GrantRecord?>> read, TimeProvider clock, TimeSpan age)
         {
             lock (this)
             {
@@ -90,7 +90,7 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
                     readAt = clock.GetTimestamp();
                     reading = ReadAsync(read);
                 }
-                return reading.IsCompleted ? reading : Task.WhenAny(reading, Task.Delay(Patience, clock));
+                return reading.IsCompleted ? reading : Task.WhenAny(reading, Task.Delay(ReadTimeout, clock));
             }
         }
 

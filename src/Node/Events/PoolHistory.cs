@@ -3,15 +3,15 @@ using Akka.Persistence;
 namespace OvirtSpm.Node.Events;
 
 /// <summary>The event log as a persistent actor. It replays what former SPMs wrote, and appends to it.</summary>
-/// <remarks>Akka stops the actor permanently when a write fails. Senders detect that through <see cref="Life"/>.</remarks>
+/// <remarks>Akka stops the actor permanently when a write fails. Senders detect that through <see cref="Lifetime"/>.</remarks>
 sealed class PoolHistory : ReceivePersistentActor
 {
-    readonly Life life;
+    readonly Lifetime lifetime;
     readonly RecentEvents recent;
 
-    public PoolHistory(Life life, RecentEvents recent)
+    public PoolHistory(Lifetime lifetime, RecentEvents recent)
     {
-        (this.life, this.recent) = (life, recent);
+        (this.lifetime, this.recent) = (lifetime, recent);
         Recover<PoolEvent>(Remember);
         Recover<RecoveryCompleted>(_ => recent.IsReady = true);
         RecoverAny(_ => { });
@@ -21,7 +21,7 @@ sealed class PoolHistory : ReceivePersistentActor
     public override string PersistenceId => EventView.Series;
 
     /// <summary>The lifetime of one actor instance, which ends when a write fails or the term ends.</summary>
-    public sealed class Life
+    public sealed class Lifetime
     {
         public TaskCompletionSource Ended { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -68,20 +68,20 @@ sealed class PoolHistory : ReceivePersistentActor
 
     void Remember(PoolEvent happened) => recent.Add(happened with { Number = LastSequenceNr });
 
-    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => life.Why ??= cause;
+    protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => lifetime.Why ??= cause;
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr)
     {
         // This should not happen, because events are truncated to fit. The next write starts a new actor.
-        life.Why ??= cause;
+        lifetime.Why ??= cause;
         Context.Stop(Self);
     }
 
-    protected override void OnRecoveryFailure(Exception reason, object? message = null) => life.Why ??= reason;
+    protected override void OnRecoveryFailure(Exception reason, object? message = null) => lifetime.Why ??= reason;
 
     protected override void PostStop()
     {
-        life.Ended.TrySetResult();
+        lifetime.Ended.TrySetResult();
         base.PostStop();
     }
 }

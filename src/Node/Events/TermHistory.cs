@@ -31,11 +31,11 @@ sealed class TermHistory
         akka.persistence.snapshot-store.plugin = "akka.persistence.no-snapshot-store"
         """);
 
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     volatile RecentEvents recent = new();
     readonly Task<ActorSystem> starting;
-    PoolHistory.Life? life;
+    PoolHistory.Lifetime? lifetime;
     IActorRef? actor;
 
     public TermHistory(EventStore store) => starting = Task.Factory.StartNew(
@@ -51,23 +51,23 @@ sealed class TermHistory
     /// <returns>The number of leading events that were written, whether the others may have been written too, and the error.</returns>
     public async Task<(int Written, bool MayBeThere, Exception? Why)> WriteAsync(IReadOnlyList<PoolEvent> events)
     {
-        if (await Task.WhenAny(starting, Task.Delay(Patience)) != starting)
+        if (await Task.WhenAny(starting, Task.Delay(StartTimeout)) != starting)
         {
-            return (0, false, new TimeoutException($"the LUN did not respond within {Patience.TotalSeconds:0} s"));
+            return (0, false, new TimeoutException($"the LUN did not respond within {StartTimeout.TotalSeconds:0} s"));
         }
         var system = await starting;
-        if (life is null || life.Ended.Task.IsCompleted)
+        if (lifetime is null || lifetime.Ended.Task.IsCompleted)
         {
-            var begun = life = new PoolHistory.Life();
+            var begun = lifetime = new PoolHistory.Lifetime();
             // The new actor replays the whole log, so it needs an empty cache.
             var read = recent = new RecentEvents();
             actor = system.ActorOf(Props.Create(() => new PoolHistory(begun, read)));
         }
         var batch = new PoolHistory.Batch(events);
         actor.Tell(batch);
-        await Task.WhenAny(batch.AllDone.Task, life.Ended.Task);
+        await Task.WhenAny(batch.AllDone.Task, lifetime.Ended.Task);
         // NotLeader guarantees that the failed append wrote nothing.
-        return (batch.Done, batch.HasBegun && life.Why is not Refusal { Code: RefusalCode.NotLeader }, batch.AllDone.Task.IsCompleted ? null : life.Why);
+        return (batch.Done, batch.HasBegun && lifetime.Why is not Refusal { Code: RefusalCode.NotLeader }, batch.AllDone.Task.IsCompleted ? null : lifetime.Why);
     }
 
     /// <returns>Null if the request cannot be served from the cache.</returns>

@@ -61,16 +61,16 @@ sealed class CloneGuard(Membership membership, Func<string, Task<HeldLeasesReply
                 one => one.HostId == self.HostId);
             var isOwnLease = reported?.Name == self.LeaseName && reported.Generation == keeper.Generation;
             return isOwnLease && reported!.Timestamp >= before?.Timestamp ? null : Refusal.Unavailable(
-                $"'{host.Name}' at {host.Url} uses another copy of {membership.Ground.Path}, so no request is sent there. "
+                $"'{host.Name}' at {host.Url} uses another copy of {membership.ControlArea.Path}, so no request is sent there. "
                 + "To recover a disk from a snapshot, stop this node and use 'spm volume export --read-only'.");
         }
         catch (Refusal failed)
         {
-            return new Refusal(RefusalCode.Unavailable, failed.Message) { Silence = failed.Silence };
+            return new Refusal(RefusalCode.Unavailable, failed.Message) { TransportError = failed.TransportError };
         }
         catch (TimeoutException)
         {
-            return new Refusal(RefusalCode.Unavailable, $"'{host.Name}' at {host.Url} does not respond.") { Silence = "timed out" };
+            return new Refusal(RefusalCode.Unavailable, $"'{host.Name}' at {host.Url} does not respond.") { TransportError = "timed out" };
         }
     }
 

@@ -152,7 +152,7 @@ sealed class HistoryQueue(
             }
             if (now is null || !now.MayWrite())
             {
-                var taken = leader() is LeaderRoute.There there ? await peers.TellAsync(there.Url, new EventNotice(batch)) : false;
+                var taken = leader() is LeaderRoute.There there ? await peers.NotifyAsync(there.Url, new EventNotice(batch)) : false;
                 return (taken == true ? batch.Count : 0, taken is null ? batch.Count : 0, null);
             }
             var writing = term ??= new Term(now, begin(now));

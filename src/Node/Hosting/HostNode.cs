@@ -16,11 +16,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     static readonly TimeSpan TendingPause = TimeSpan.FromSeconds(5);
 
     readonly Lock gate = new();
-    ILeadingPool? verbs;
-    ITerm? verbsOfTerm;
+    ILeadingPool? termPool;
+    ITerm? poolTerm;
     SeenHosts? hosts;
 
-    public IControlArea Ground => membership.Ground;
+    public IControlArea ControlArea => membership.ControlArea;
 
     public Membership Membership => membership;
 
@@ -40,7 +40,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     public HostHealth? Health { get; init; }
 
     /// <summary>R32: network reachability. If null, an SPM keeps its role even when it is unreachable.</summary>
-    public INetworkSight? Network { get => field ?? Messages; init; }
+    public INetworkView? Network { get => field ?? Messages; init; }
 
     /// <summary>Monitors the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
@@ -55,7 +55,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     public NodeAddress? Address { get; init; }
 
     /// <summary>Warnings about settings that allow full access without authentication.</summary>
-    public IReadOnlyList<string> Openings { get; init; } = [];
+    public IReadOnlyList<string> AccessWarnings { get; init; } = [];
 
     public LeaderState Leader => leader;
 
@@ -66,7 +66,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
     /// <summary>Authenticates remote clients; null if they are not served.</summary>
-    public AuthorityKeeper? People { get; init; }
+    public AuthorityKeeper? RemoteAuth { get; init; }
 
     /// <summary>R26: keeps this host from being SPM while it suspends.</summary>
     public SleepGate Sleep { get; init; } = new();
@@ -98,11 +98,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     {
         lock (gate)
         {
-            if (verbsOfTerm != term)
+            if (poolTerm != term)
             {
-                (verbs, verbsOfTerm) = (volumes.PoolOf(term), term);
+                (termPool, poolTerm) = (volumes.PoolOf(term), term);
             }
-            return verbs!;
+            return termPool!;
         }
     }
 
@@ -132,23 +132,23 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         }
         // R21: all writes of the previous process have completed, so a watchdog that it left armed may be disarmed. An unsuitable watchdog
         // is rejected here.
-        if (membership.Guard.Watchdog.Prepare(membership.Ground.Timing) is { } unfit)
+        if (membership.Guard.Watchdog.Prepare(membership.ControlArea.Timing) is { } unfit)
         {
             throw Refusal.Conflict(unfit);
         }
-        log.Tell(membership.Guard.Watchdog.IsUnsafe ? LogLevel.Warning : LogLevel.Information, membership.Guard.Watchdog.IsUnsafe
+        log.Write(membership.Guard.Watchdog.IsUnsafe ? LogLevel.Warning : LogLevel.Information, membership.Guard.Watchdog.IsUnsafe
             ? "watchdog: none (unsafe): only one host acknowledges changes at a time, "
                 + "but a write already queued when this host hangs may land late"
             : membership.Guard.Watchdog is ServerFence ? $"watchdog: {membership.Guard.Watchdog.Name}"
             : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; "
-                + $"resets this machine within {membership.Ground.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
+                + $"resets this machine within {membership.ControlArea.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
         await membership.RefreshRecordsAsync();
         await volumes.RestoreAsync();
         guests.Restore();
         HasGuests = true;
         var first = true;
-        log.Say($"acquiring host id {membership.Identity.HostId}: {membership.Ground.Timing.JoinFree.TotalSeconds:0} s; "
-            + $"up to {membership.Ground.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
+        log.Info($"acquiring host id {membership.Identity.HostId}: {membership.ControlArea.Timing.JoinFree.TotalSeconds:0} s; "
+            + $"up to {membership.ControlArea.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
         var moves = new MoveWatch(membership, volumes, clock, () => leader.Role?.Term is not null);
         while (!stop.IsCancellationRequested)
         {
@@ -176,12 +176,12 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             {
                 break;
             }
-            log.Say($"host id {membership.Identity.HostId} held, generation {membership.Generation}");
+            log.Info($"host id {membership.Identity.HostId} held, generation {membership.Generation}");
             try
             {
                 foreach (var note in await volumes.AdoptAsync(membership.Generation))
                 {
-                    log.Say(note);
+                    log.Info(note);
                 }
             }
             catch (IOException failed)
@@ -229,9 +229,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <returns>False if the node is stopped while it waits.</returns>
     async Task<bool> TryLockHostIdAsync(CancellationToken stop)
     {
-        var limit = membership.Ground.Timing.HostDead;
+        var limit = membership.ControlArea.Timing.HostDead;
         var started = clock.GetTimestamp();
-        var told = false;
+        var warned = false;
         while (!membership.TryLockSector())
         {
             if (clock.GetElapsedTime(started) > limit)
@@ -239,9 +239,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 throw Refusal.Conflict(
                     $"another process on this machine has used host id {membership.Identity.HostId} of this pool for the last {limit.TotalSeconds:0} s. Stop it, or give this node another host id.");
             }
-            if (!told && clock.GetElapsedTime(started) > RejoinPause)
+            if (!warned && clock.GetElapsedTime(started) > RejoinPause)
             {
-                told = true;
+                warned = true;
                 log.Warn($"another process on this machine uses host id {membership.Identity.HostId} of this pool: "
                     + $"waiting up to {limit.TotalSeconds:0} s for it to exit. If it should keep running, "
                     + "stop this node and give it another host id.");
@@ -274,7 +274,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         serving.Cancel();
         if (lost.IsCompleted)
         {
-            log.Fail($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes keep working; "
+            log.Error($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes keep working; "
                 + "nothing new is activated until it is reacquired.");
             return;
         }
@@ -285,7 +285,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         renewing.Cancel();
         await lost;
         await membership.LeaveAsync();
-        log.Say("host id released");
+        log.Info("host id released");
     }
 
     async Task TendAsync(CancellationToken ended)
@@ -300,21 +300,21 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             {
                 // Retry in the next round. Lease renewals decide whether the storage has failed.
             }
-            await (Reach?.LookAsync() ?? Task.CompletedTask);
-            LookForHosts();
+            await (Reach?.CheckAsync() ?? Task.CompletedTask);
+            RecordHostChanges();
             await PauseAsync(TendingPause, ended);
         }
     }
 
-    void LookForHosts()
+    void RecordHostChanges()
     {
         if (leader.Role?.Term is null)
         {
             hosts?.Forget();
             return;
         }
-        (hosts ??= new SeenHosts(History)).Look(
-            membership.Keeper?.Hosts.Snapshot() ?? [], host => KnownHost.Call(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
+        (hosts ??= new SeenHosts(History)).Update(
+            membership.Keeper?.Hosts.Snapshot() ?? [], host => KnownHost.Label(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
     }
 
     Task PauseAsync(TimeSpan pause, CancellationToken stop) => Pause.ForAsync(pause, clock, stop);

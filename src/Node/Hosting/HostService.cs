@@ -13,7 +13,7 @@ sealed class HostService(HostNode node) : IHostService
 
     SpmRole Role => node.SpmRole ?? throw Refusal.Unavailable("this node does not hold its host id yet. Try again in a moment.");
 
-    public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice) => Role.HearAsync(notice);
+    public Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice) => Role.HandleNoticeAsync(notice);
 
     public async Task<HandOverReply> HandOverAsync(HandOverRequest request)
     {
@@ -55,7 +55,7 @@ sealed class HostService(HostNode node) : IHostService
                 + "and only a host itself can store preferences in its record. Try again when it is running.");
     }
 
-    public async Task<HostWishesReply> WishAsync(HostWishesRequest request)
+    public async Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request)
     {
         if (request.Preference is < 0 or > HostRecord.MostPreference)
         {
@@ -64,14 +64,14 @@ sealed class HostService(HostNode node) : IHostService
         // Hand over before setting maintenance. Otherwise the role loop would step down by itself, and the caller would not get the
         // outcome.
         var handedOver = request.Maintenance is true ? await LeaveRoleAsync() : null;
-        var before = Membership.Wishes;
-        await Membership.WishAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
-        var wishes = Membership.Wishes;
-        node.Log.Say($"this host's settings: preference {wishes.Preference}, maintenance {(wishes.Maintenance ? "on" : "off")}");
+        var before = Membership.Preferences;
+        await Membership.SetPreferencesAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
+        var preferences = Membership.Preferences;
+        node.Log.Info($"this host's settings: preference {preferences.Preference}, maintenance {(preferences.Maintenance ? "on" : "off")}");
         return new HostWishesReply(
-            Membership.Identity.HostId, Membership.Identity.Name, wishes.Preference, wishes.Maintenance,
-            handedOver ?? (wishes.Maintenance ? "will not become SPM"
-                : wishes.Preference > 0 ? "requests the role from an SPM with a lower preference"
+            Membership.Identity.HostId, Membership.Identity.Name, preferences.Preference, preferences.Maintenance,
+            handedOver ?? (preferences.Maintenance ? "will not become SPM"
+                : preferences.Preference > 0 ? "requests the role from an SPM with a lower preference"
                 : "may become SPM, like any other host"));
     }
 
@@ -117,13 +117,13 @@ sealed class HostService(HostNode node) : IHostService
         var started = node.Timestamp;
         while (node.ElapsedSince(started) < TakingLimit)
         {
-            var look = role.NextLook;
+            var poll = role.NextPoll;
             if (role.Leader is { IsReadable: true, IsFree: false } seen && seen.LeaseVersion > epoch)
             {
                 await Membership.RefreshRecordsAsync();
                 return seen;
             }
-            await Task.WhenAny(look, node.DelayAsync(TakingLimit - node.ElapsedSince(started)));
+            await Task.WhenAny(poll, node.DelayAsync(TakingLimit - node.ElapsedSince(started)));
         }
         return null;
     }

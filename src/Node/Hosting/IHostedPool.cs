@@ -56,7 +56,7 @@ interface IHostedPool : ITakeover
     /// <summary>R23: checks that the special volumes have not moved since this process started. Calls must not overlap.</summary>
     /// <returns>A description of what has moved; null if nothing has.</returns>
     /// <exception cref="IOException">The storage failed.</exception>
-    Task<string?> LookForMoveAsync();
+    Task<string?> DetectMoveAsync();
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive);

@@ -13,7 +13,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
     {
         if (role is null)
         {
-            return new LeaderRoute.Nobody(
+            return new LeaderRoute.None(
                 $"this node is acquiring its host id ({Self.HostId}) and does not know the SPM until then. "
                 + $"That takes {membership.Timing.JoinFree.TotalSeconds:0} s, or longer if the id was not released. Try again then.",
                 Soon: true);
@@ -21,7 +21,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         var replaced = role.NextLeader;
         if (role.Leader is not { IsReadable: true, IsFree: false } seen)
         {
-            return new LeaderRoute.Nobody(
+            return new LeaderRoute.None(
                 role.WhyNotElected is { } why
                     ? $"there is currently no SPM, and this host is not a candidate: {why}."
                     : "there is currently no SPM; one is being elected. Try again in a few seconds.",
@@ -29,25 +29,25 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         }
         if (seen.OwnerId == Self.HostId)
         {
-            return new LeaderRoute.Nobody("this node is in the middle of a takeover or handover. Try again in a moment.", Soon: true);
+            return new LeaderRoute.None("this node is in the middle of a takeover or handover. Try again in a moment.", Soon: true);
         }
         var record = membership.RecordOf(seen.OwnerId, seen.Generation);
         if (membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Dead or HostState.Free })
         {
-            return new LeaderRoute.Nobody($"the SPM was {KnownHost.Call(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again in a few seconds.");
+            return new LeaderRoute.None($"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again in a few seconds.");
         }
         return record switch
         {
-            null => new LeaderRoute.Nobody($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
-            { Url: "" } => new LeaderRoute.Nobody($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
+            null => new LeaderRoute.None($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
+            { Url: "" } => new LeaderRoute.None($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
             _ when address?.IsAnsweredHere(record.Url) != true => clones?.Objection(record) is { } objection
-                ? new LeaderRoute.Nobody(
-                    objection.Silence is { } why ? SilenceOf(seen, record).Describe(why) : objection.Message, Soon: true)
+                ? new LeaderRoute.None(
+                    objection.TransportError is { } why ? SilenceOf(seen, record).Describe(why) : objection.Message, Soon: true)
                 : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
             // A node that restarts under another host id has the same address as its previous process.
-            _ when IsThisMachine(record) => new LeaderRoute.Nobody(
-                $"the SPM was {KnownHost.Call(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),
-            _ => new LeaderRoute.Nobody(OutOfReach(record)),
+            _ when IsThisMachine(record) => new LeaderRoute.None(
+                $"the SPM was {KnownHost.Label(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),
+            _ => new LeaderRoute.None(OutOfReach(record)),
         };
     }
 
@@ -65,7 +65,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
     bool LeadsBackHere(HostRecord spm) => address?.IsAnsweredHere(spm.Url) == true && !IsThisMachine(spm);
 
     static string OutOfReach(HostRecord spm) =>
-        $"the SPM, {KnownHost.Call(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "
+        $"the SPM, {KnownHost.Label(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "
         + $"{NodeAddress.Advice("the SPM's node", spm.Url)}";
 
     SpmSilence SilenceOf(LeaderView seen, HostRecord? record) => new(

@@ -34,10 +34,10 @@ sealed class LeaderState(Membership membership, TimeProvider clock, NodeAddress?
         while (true)
         {
             await WhenSpmCheckedAsync(CloneGuard.QueryTimeout);
-            var nextPoll = Role?.NextLook;
+            var nextPoll = Role?.NextPoll;
             var route = Route();
             var left = HandOverTimeout - clock.GetElapsedTime(started);
-            if (route is not LeaderRoute.Nobody { Soon: true } || nextPoll is null || left <= TimeSpan.Zero)
+            if (route is not LeaderRoute.None { Soon: true } || nextPoll is null || left <= TimeSpan.Zero)
             {
                 return route;
             }

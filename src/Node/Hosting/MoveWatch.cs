@@ -16,9 +16,9 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
     /// <exception cref="Refusal">The special volumes have moved.</exception>
     public async Task RefuseMovedAsync()
     {
-        if ((moved ??= await LookAsync()) is not null)
+        if ((moved ??= await CheckAsync()) is not null)
         {
-            throw Refusal.Damaged($"{membership.Ground.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
+            throw Refusal.Damaged($"{membership.ControlArea.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
                 + "Once that is resolved, start the node: it finds the new location, and its guests continue.");
         }
     }
@@ -30,17 +30,17 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         while (true)
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
-            var look = isLeading() ? Task.FromResult<string?>(null) : LookAsync();
-            if (await Task.WhenAny(ended, look) == ended)
+            var check = isLeading() ? Task.FromResult<string?>(null) : CheckAsync();
+            if (await Task.WhenAny(ended, check) == ended)
             {
                 return await ended;
             }
-            if ((moved = await look) is not null)
+            if ((moved = await check) is not null)
             {
                 renewing.Cancel();
                 return new LeaseLost(LeaseLostReason.Moved, moved);
             }
-            await Task.WhenAny(ended, Pause.ForAsync(membership.Ground.Timing.IoTimeout, clock, renewing.Token));
+            await Task.WhenAny(ended, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, renewing.Token));
             if (ended.IsCompleted || renewing.IsCancellationRequested)
             {
                 return await ended;
@@ -48,11 +48,11 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         }
     }
 
-    async Task<string?> LookAsync()
+    async Task<string?> CheckAsync()
     {
         try
         {
-            return await volumes.LookForMoveAsync();
+            return await volumes.DetectMoveAsync();
         }
         catch (IOException)
         {

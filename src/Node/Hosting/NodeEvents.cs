@@ -2,13 +2,13 @@ namespace OvirtSpm.Node.Hosting;
 
 /// <summary>Serves event log queries: from the SPM's cache if possible, and from the LUN otherwise.</summary>
 /// <param name="queue">The events that are not stored yet; null if the node records none.</param>
-sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider clock)
+sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvider clock)
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
     const int MostInNotice = 1000;
 
-    readonly EventView lun = new(new EventArea(ground));
+    readonly EventView lun = new(new EventArea(controlArea));
     readonly Lock guard = new();
     Task<IReadOnlyList<PoolEvent>> reading = Task.FromResult<IReadOnlyList<PoolEvent>>([]);
 
@@ -26,12 +26,12 @@ sealed class NodeEvents(IControlArea ground, HistoryQueue? queue, TimeProvider c
         }
         try
         {
-            return WithWaiting(asked.Choose(await ReadAsync().WaitAsync(Patience, clock)));
+            return WithWaiting(asked.Choose(await ReadAsync().WaitAsync(ReadTimeout, clock)));
         }
         catch (TimeoutException)
         {
-            throw Refusal.Unavailable($"{ground.Path}, which stores the pool's event log, "
-                + $"did not respond within {Patience.TotalSeconds:0} s. 'spm status' shows the state of this node.");
+            throw Refusal.Unavailable($"{controlArea.Path}, which stores the pool's event log, "
+                + $"did not respond within {ReadTimeout.TotalSeconds:0} s. 'spm status' shows the state of this node.");
         }
 
         IReadOnlyList<PoolEvent> WithWaiting(IReadOnlyList<PoolEvent> known)

@@ -30,19 +30,19 @@ sealed class NodeService : INodeService
     {
         this.hooks = hooks ?? PoolHooks.None;
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
-        events = new NodeEvents(node.Ground, history, node.Clock);
+        events = new NodeEvents(node.ControlArea, history, node.Clock);
         tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)));
         Transfers = new NodeTransfers(tasks, Leading, node.Clock);
         Hosts = new HostService(node);
         reading = node.Volumes.Reading
             .On((EventsRequest asked) => events.AnswerAsync(asked))
             // This route needs no authentication, so serve it from memory, without I/O.
-            .On((AuthorityRequest _) => Task.FromResult(node.People?.Trusted ?? throw Refusal.Unavailable(
+            .On((AuthorityRequest _) => Task.FromResult(node.RemoteAuth?.Trusted ?? throw Refusal.Unavailable(
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
         GuestOperations = guestOperations?.Invoke(this);
     }
 
-    IControlArea Ground => node.Ground;
+    IControlArea ControlArea => node.ControlArea;
 
     public IHostService Hosts { get; }
 
@@ -73,18 +73,18 @@ sealed class NodeService : INodeService
         var space = node.Pool?.Space();
         var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);
         return new StatusReply(
-            Ground.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
+            ControlArea.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
             node.Membership.Keeper?.Generation, term?.Fence.Epoch, Math.Round(Math.Max(margin, 0), 3),
             seen is { IsFree: false, OwnerId: > 0 } ? seen.OwnerId : null, record?.Name, spmUrl,
             term?.Seqno, space?.FreeBytes,
-            Ground.Timing.IoTimeout.TotalSeconds, Ground.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, Ground.Timing.FailoverBound.TotalSeconds,
+            ControlArea.Timing.IoTimeout.TotalSeconds, ControlArea.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, ControlArea.Timing.FailoverBound.TotalSeconds,
             node.Counters.Commits, node.Counters.Requests, node.Counters.StaleWrites,
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
             node.Volumes.Multipaths,
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
-            Kind: Ground.Kind, DeposedHostId: term?.Fence.Deposed);
+            Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed);
     }
 
     public async Task<StatusReply> ReadStatusAsync()
@@ -101,7 +101,7 @@ sealed class NodeService : INodeService
             ? [.. table.Where(host => host.Generation > 0 && !node.Membership.IsForgotten(host))
                 .Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
             // Before joining, this host has observed no renewals. List the held host ids, with an unknown state for all but its own.
-            : [.. (await HostWatch.HeldAsync(Ground)).Where(holder => holder.IsBelieved).Select(holder => Describe(
+            : [.. (await HostWatch.HeldAsync(ControlArea)).Where(holder => holder.IsReadable).Select(holder => Describe(
                 holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];
     }
 
@@ -115,7 +115,7 @@ sealed class NodeService : INodeService
             record is not null || state is HostState.Free ? "node"
                 : !HostIdentity.IsLeaseName(leaseName) ? "other"
                 // A joining host finishes or writes again within 2 T.
-                : unchanged > Ground.Timing.JoinFree + Ground.Timing.IoTimeout ? "left" : "joining",
+                : unchanged > ControlArea.Timing.JoinFree + ControlArea.Timing.IoTimeout ? "left" : "joining",
             node.Messages?.Reaches.TryGetValue(id, out var reached) == true ? reached : null, node.Messages?.TlsOf(id, generation));
     }
 
@@ -166,7 +166,7 @@ sealed class NodeService : INodeService
         {
             LeaderRoute.Here => null,
             LeaderRoute.There there => there.Url,
-            LeaderRoute.Nobody nobody => throw Refusal.Unavailable(nobody.Why).Because(FailoverReasons.NoSpm),
+            LeaderRoute.None none => throw Refusal.Unavailable(none.Why).Because(FailoverReasons.NoSpm),
             _ => throw new InvalidOperationException("a closed set of routes"),
         };
     }

@@ -15,7 +15,7 @@ static class NodeWarnings
         HostNode node, GrowthRefusals? refused, PoolSpace? space, IEnumerable<WarningReply> ofAttachments)
     {
         var warnings = new List<WarningReply>();
-        var (watchdog, hungry) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
+        var (watchdog, starved) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
         if (watchdog.IsUnsafe)
         {
             Add(Note, "no watchdog: a write already queued when this host loses its lease may land late");
@@ -27,12 +27,12 @@ static class NodeWarnings
         }
         if (node.SpmRole?.Term?.Fence is { Deposed: { } deposed } fence)
         {
-            var life = node.Membership.Keeper!.Hosts.Find(deposed)?.Generation ?? 0;
-            Add(Care, $"this host is the interim SPM until {KnownHost.Call(deposed, node.Membership.RecordOf(deposed, life)?.Name)} has "
+            var generation = node.Membership.Keeper!.Hosts.Find(deposed)?.Generation ?? 0;
+            Add(Care, $"this host is the interim SPM until {KnownHost.Label(deposed, node.Membership.RecordOf(deposed, generation)?.Name)} has "
                 + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
         Add(Bad, watchdog.PendingReset);
-        node.Openings.ToList().ForEach(opening => Add(Note, opening));
+        node.AccessWarnings.ToList().ForEach(opening => Add(Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)
         {
             Add(Care, $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
@@ -42,12 +42,12 @@ static class NodeWarnings
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            Add(Care, $"{KnownHost.Call(host, name)} is running, but this host cannot reach it over the network: "
+            Add(Care, $"{KnownHost.Label(host, name)} is running, but this host cannot reach it over the network: "
                 + "check the network between the two");
         }
-        hungry.ToList().ForEach(guest => Add(Bad, guest));
-        Add(Bad, hungry.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
-        Add(Note, node.People?.Problem);
+        starved.ToList().ForEach(guest => Add(Bad, guest));
+        Add(Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
+        Add(Note, node.RemoteAuth?.Problem);
         warnings.AddRange(node.Volumes.Warnings);
         warnings.AddRange(ofAttachments);
         node.Guests.PauseWarnings.ToList().ForEach(paused => Add(Bad, paused));

@@ -8,7 +8,7 @@ namespace OvirtSpm.Node.Hosting;
 /// </remarks>
 sealed class Reachability(Membership membership, NodeAddress address, ILogger log)
 {
-    string? told;
+    string? reported;
 
     /// <summary>A warning for the operator; null if no other host is affected.</summary>
     public string? Problem
@@ -21,13 +21,13 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
             if (NodeAddress.IsForOwnHostOnly(address.Url))
             {
                 return (alike ?? others.Find(record => record.BootId != membership.Identity.BootId)) is { } other
-                    ? $"{KnownHost.Call(other.Host, other.Name)} is another machine and cannot reach this node at {address.Url}: "
+                    ? $"{KnownHost.Label(other.Host, other.Name)} is another machine and cannot reach this node at {address.Url}: "
                         + $"while this host is SPM, guests there cannot get space. {NodeAddress.Advice("this node", address.Url)}"
                     : null;
             }
             return alike is null
                 ? null
-                : $"{KnownHost.Call(alike.Host, alike.Name)} advertises the same address as this node, {address.Url}: "
+                : $"{KnownHost.Label(alike.Host, alike.Name)} advertises the same address as this node, {address.Url}: "
                     + "correct --listen or --advertise on one of the two hosts.";
         }
     }
@@ -36,7 +36,7 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
         (membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Id != membership.Identity.HostId && host.State == HostState.Live);
 
     /// <summary>Logs the problem when it appears and when it is resolved.</summary>
-    public async Task LookAsync()
+    public async Task CheckAsync()
     {
         if (Others.Any(host => membership.RecordOf(host.Id, host.Generation) is null))
         {
@@ -51,12 +51,12 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
             }
         }
         var now = Problem;
-        if (now != told)
+        if (now != reported)
         {
-            log.Tell(now is null ? LogLevel.Information : LogLevel.Warning, now is null
+            log.Write(now is null ? LogLevel.Information : LogLevel.Warning, now is null
                 ? $"resolved: every running host of the pool can reach this node at {address.Url}"
                 : $"WARNING: {now}");
         }
-        told = now;
+        reported = now;
     }
 }

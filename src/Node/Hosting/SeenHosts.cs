@@ -4,11 +4,11 @@ namespace OvirtSpm.Node.Hosting;
 sealed class SeenHosts(IPoolHistory history)
 {
     readonly HashSet<int> lost = [];
-    bool hasLooked;
+    bool hasBaseline;
 
     /// <summary>Called periodically while this host is SPM.</summary>
     /// <param name="name">Returns a host's display name.</param>
-    public void Look(IEnumerable<HostView> hosts, Func<HostView, string> name)
+    public void Update(IEnumerable<HostView> hosts, Func<HostView, string> name)
     {
         foreach (var host in hosts)
         {
@@ -16,7 +16,7 @@ sealed class SeenHosts(IPoolHistory history)
             {
                 lost.Remove(host.Id);
             }
-            else if (host.State is HostState.Dead && lost.Add(host.Id) && hasLooked)
+            else if (host.State is HostState.Dead && lost.Add(host.Id) && hasBaseline)
             {
                 history.Note(PoolEvent.Of(EventKind.HostLost, $"{name(host)} is dead: it no longer renews its host id"));
             }
@@ -26,13 +26,13 @@ sealed class SeenHosts(IPoolHistory history)
             }
         }
         // Hosts that were already dead at the first check of the term are not reported.
-        hasLooked = true;
+        hasBaseline = true;
     }
 
     /// <summary>Resets the state when this host is not the SPM.</summary>
     public void Forget()
     {
         lost.Clear();
-        hasLooked = false;
+        hasBaseline = false;
     }
 }

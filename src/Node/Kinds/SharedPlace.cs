@@ -77,9 +77,9 @@ abstract class SharedPlace : DomainPlace
 
     /// <summary>Acquires a named lease without a node.</summary>
     public async Task<OfflineLease> TakeLeaseAsync(
-        string name, TimeSpan wait, Action<string> say, CancellationToken stop, bool onlyFromTheDead = false) =>
+        string name, TimeSpan wait, Action<string> report, CancellationToken stop, bool onlyFromTheDead = false) =>
         await OrCloseAsync(await OpenControlAreaAsync(readOnly: false), area =>
-            OfflineLease.TakeAsync(area, CommandPorts.Offline() with { Say = say }, name, wait, stop, onlyFromTheDead));
+            OfflineLease.TakeAsync(area, CommandPorts.Offline() with { Report = report }, name, wait, stop, onlyFromTheDead));
 
     /// <summary>Opens something that takes ownership of <paramref name="owned"/>, and closes that if it fails.</summary>
     protected static async Task<T> OrCloseAsync<TOwned, T>(TOwned owned, Func<TOwned, Task<T>> open) where TOwned : IDisposable

@@ -22,22 +22,22 @@ static class HoldPlan
     public static TimeSpan Grace(TimeSpan ioTimeout) => TerminateAt(ioTimeout) - KillAt(ioTimeout);
 
     public static HoldStep Decide(TimeSpan margin, TimeSpan ioTimeout) =>
-        margin <= KillAt(ioTimeout) ? HoldStep.Kill : margin <= TerminateAt(ioTimeout) ? HoldStep.Terminate : HoldStep.GoOn;
+        margin <= KillAt(ioTimeout) ? HoldStep.Kill : margin <= TerminateAt(ioTimeout) ? HoldStep.Terminate : HoldStep.Continue;
 
     /// <summary>The delay until the next check: the time until the next step is due, clamped to between 10 and 500 ms.</summary>
-    public static TimeSpan NextLook(TimeSpan margin, TimeSpan ioTimeout)
+    public static TimeSpan NextCheck(TimeSpan margin, TimeSpan ioTimeout)
     {
-        var due = Decide(margin, ioTimeout) == HoldStep.GoOn ? TerminateAt(ioTimeout) : KillAt(ioTimeout);
+        var due = Decide(margin, ioTimeout) == HoldStep.Continue ? TerminateAt(ioTimeout) : KillAt(ioTimeout);
         var wait = margin - due;
-        return wait > Often ? Often : wait < Rarely ? Rarely : wait;
+        return wait > MaxDelay ? MaxDelay : wait < MinDelay ? MinDelay : wait;
     }
 
-    static readonly TimeSpan Often = TimeSpan.FromMilliseconds(500), Rarely = TimeSpan.FromMilliseconds(10);
+    static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(500), MinDelay = TimeSpan.FromMilliseconds(10);
 }
 
 enum HoldStep
 {
-    GoOn,
+    Continue,
     Terminate,
     Kill,
 }

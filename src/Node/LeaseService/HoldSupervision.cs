@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.LeaseService;
 
 /// <summary>Supervises a command that runs under a lease, and stops it before the lease expires.</summary>
-sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvider clock, Action<string> say)
+sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvider clock, Action<string> report)
 {
     static readonly TimeSpan KillAgain = TimeSpan.FromMilliseconds(50);
 
@@ -27,7 +27,7 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
                 if (!lost)
                 {
                     lost = true;
-                    say(lease.Lost.IsCompleted ? await lease.Lost : $"the lease '{lease.Name}' has {margin.TotalSeconds:0.0} s left");
+                    report(lease.Lost.IsCompleted ? await lease.Lost : $"the lease '{lease.Name}' has {margin.TotalSeconds:0.0} s left");
                 }
                 while (!command.Exited.IsCompleted)
                 {
@@ -39,13 +39,13 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
             }
             if (lease.ExpiresAt is { Ticks: > 0 } expires)
             {
-                command.EndUnlessPutOff(expires - HoldPlan.EndOurselvesAt(lease.IoTimeout));
+                command.ArmKillTimer(expires - HoldPlan.EndOurselvesAt(lease.IoTimeout));
             }
             if (step == HoldStep.Terminate && !lost)
             {
                 lost = true;
                 Terminate();
-                say($"the lease '{lease.Name}' could not be renewed and has {margin.TotalSeconds:0.0} s left; "
+                report($"the lease '{lease.Name}' could not be renewed and has {margin.TotalSeconds:0.0} s left; "
                     + $"the command is signalled to exit, and killed at {HoldPlan.KillAt(lease.IoTimeout).TotalSeconds:0.0} s");
             }
             if (stop.IsCancellationRequested && !asked)
@@ -53,8 +53,8 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
                 asked = true;
                 command.Terminate();
             }
-            var look = Task.Delay(HoldPlan.NextLook(margin, lease.IoTimeout), clock);
-            await (asked ? Task.WhenAny(command.Exited, lease.Lost, look) : Task.WhenAny(command.Exited, lease.Lost, look, ended.Task));
+            var delay = Task.Delay(HoldPlan.NextCheck(margin, lease.IoTimeout), clock);
+            await (asked ? Task.WhenAny(command.Exited, lease.Lost, delay) : Task.WhenAny(command.Exited, lease.Lost, delay, ended.Task));
         }
         // R8: this throws if some of its processes may still be running, even after the lease was lost. The lease must then not be
         // released.

@@ -16,5 +16,5 @@ interface IHeldCommand
     /// Sets the boot clock time at which the kernel kills this process, and the command with it. A later call postpones that. The timer
     /// fires even if this process is stopped (SIGSTOP).
     /// </summary>
-    void EndUnlessPutOff(TimeSpan at);
+    void ArmKillTimer(TimeSpan at);
 }

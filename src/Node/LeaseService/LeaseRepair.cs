@@ -9,7 +9,7 @@ namespace OvirtSpm.Node.LeaseService;
 /// record, and the vote's own host is gone. A new leader record is free and has the highest version of any vote, so versions never
 /// decrease.
 /// </remarks>
-sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, string name, TimeProvider bootClock)
+sealed class LeaseRepair(IControlArea controlArea, ILeaseArea area, long offset, string name, TimeProvider bootClock)
 {
     /// <param name="Hosts">The hosts that must be proven free or dead before the repair.</param>
     public sealed record Fault(string Where, RecordError Error, long OffsetBytes, IReadOnlyList<int> Hosts, byte[] Before, byte[] After);
@@ -18,7 +18,7 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
     /// <exception cref="Refusal">The area belongs to another lease, or its damage cannot be repaired.</exception>
     public async Task<IReadOnlyList<Fault>> FindAsync()
     {
-        var geometry = ground.Geometry;
+        var geometry = controlArea.Geometry;
         var image = new byte[geometry.AlignBytes];
         await area.ReadAsync(offset, image);
         var view = await LeaseDump.ResourceAsync(area, offset, geometry);
@@ -26,7 +26,7 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
             $"vote of host id {vote.HostId}", vote.Error, vote.OffsetBytes, [vote.HostId], new byte[geometry.SectorSize])).ToList();
         switch (view.LeaderError)
         {
-            case RecordError.None when !view.Leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace)) || !view.Leader.Resource.Means(LeaseName.Of(name)):
+            case RecordError.None when !view.Leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace)) || !view.Leader.Resource.Matches(LeaseName.Of(name)):
                 throw Refusal.Conflict($"offset {offset} contains the lease '{view.Leader.Resource}' of lockspace "
                     + $"'{view.Leader.Lockspace}', not '{name}': nothing is damaged; that offset belongs to a different lease. "
                     + "See 'spm lease rebuild-index'.");
@@ -37,7 +37,7 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
                 // Find all possible holders. The owner voted in the highest version, or in the one before if a ballot is in progress. A
                 // shared holder is marked in its own sector.
                 int[] hosts = [.. view.Votes.Where(vote => vote.Error != RecordError.None || vote.Mode.IsShared || vote.Vote.LeaseVersion + 1 >= version).Select(vote => vote.HostId)];
-                faults.Add(Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, ground.Lockspace, name, version)));
+                faults.Add(Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, controlArea.Lockspace, name, version)));
                 break;
             default:
                 throw Refusal.Damaged($"the leader of '{name}' has no repairable damage: {view.LeaderError.Explain()}.");
@@ -51,12 +51,12 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
     /// <summary>Returns those of the hosts whose host id is held or unreadable.</summary>
     public async Task<IReadOnlyList<HostHolder>> HoldersAsync(IReadOnlyList<int> hosts)
     {
-        var size = ground.SectorSize;
+        var size = controlArea.SectorSize;
         var sector = new byte[size];
         var held = new List<HostHolder>();
         foreach (var host in hosts)
         {
-            await ground.Ids.ReadAsync(ground.Geometry.HostIdOffset(host), sector);
+            await controlArea.Ids.ReadAsync(controlArea.Geometry.HostIdOffset(host), sector);
             var error = LeaderRecord.TryParse(LeaderKind.HostId, sector, out var lease);
             if (error != RecordError.None || lease!.Timestamp != 0)
             {
@@ -82,14 +82,14 @@ sealed class LeaseRepair(IControlArea ground, ILeaseArea area, long offset, stri
         {
             throw Refusal.Conflict($"{beyond.Name} is outside the host id range of this pool and cannot be monitored. Stop that host.");
         }
-        if (await new HostWatch(ground, bootClock).FindLivingAsync(held, stop) is { } living)
+        if (await new HostWatch(controlArea, bootClock).FindLivingAsync(held, stop) is { } living)
         {
             throw Refusal.Conflict(
                 $"{living.Name} is alive or its state is unknown, so its records are not rewritten. Stop that host first.");
         }
         foreach (var fault in faults)
         {
-            var now = new byte[ground.SectorSize];
+            var now = new byte[controlArea.SectorSize];
             await area.ReadAsync(offset + fault.OffsetBytes, now);
             if (!now.AsSpan().SequenceEqual(fault.Before))
             {

@@ -17,16 +17,16 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     /// <summary>While waiting, the host records are reread at this interval, to pick up hosts that have joined.</summary>
     static readonly TimeSpan Slice = TimeSpan.FromSeconds(10);
 
-    readonly IControlArea ground;
+    readonly IControlArea controlArea;
     readonly Membership membership;
     readonly ResourceLease lease;
     readonly CancellationTokenSource renewing = new();
     readonly Task<LeaseLost> renewal;
     bool left;
 
-    OfflineLease(IControlArea ground, string name, Membership membership, ResourceLease lease)
+    OfflineLease(IControlArea controlArea, string name, Membership membership, ResourceLease lease)
     {
-        (this.ground, Name, this.membership, this.lease) = (ground, name, membership, lease);
+        (this.controlArea, Name, this.membership, this.lease) = (controlArea, name, membership, lease);
         renewal = membership.Keeper!.RunAsync(renewing.Token);
         Lost = LostAsync();
     }
@@ -51,15 +51,15 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     /// <param name="onlyFromTheDead">Wait for a holder to be proven dead, but not for a live one to release the lease.</param>
     /// <exception cref="Refusal">The lease is held, missing or damaged, or no host id is free.</exception>
     public static async Task<OfflineLease> TakeAsync(
-        IControlArea ground, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
+        IControlArea controlArea, OfflinePorts ports, string name, TimeSpan wait, CancellationToken stop, bool onlyFromTheDead = false)
     {
-        var offset = await new LeaseDirectory(ground).FindAsync(name);
-        var membership = await OfflineJoin.JoinAsync(ground, ports, new OfflineRetry(ports, stop), stop);
-        var lease = membership.LeaseAt(ground.ExternalLeases, offset, name);
-        var held = new OfflineLease(ground, name, membership, lease);
+        var offset = await new LeaseDirectory(controlArea).FindAsync(name);
+        var membership = await OfflineJoin.JoinAsync(controlArea, ports, new OfflineRetry(ports, stop), stop);
+        var lease = membership.LeaseAt(controlArea.ExternalLeases, offset, name);
+        var held = new OfflineLease(controlArea, name, membership, lease);
         try
         {
-            await ground.AdoptActivationsAsync(membership);
+            await controlArea.AdoptActivationsAsync(membership);
             held.Version = await held.AcquireAsync(ports, wait, !onlyFromTheDead, stop);
             return held;
         }
@@ -95,7 +95,7 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         {
             await membership.LeaveAsync();
         }
-        ground.Dispose();
+        controlArea.Dispose();
         renewing.Dispose();
     }
 
@@ -114,12 +114,12 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     async Task<ulong> AcquireAsync(OfflinePorts ports, TimeSpan wait, bool waitForTheLiving, CancellationToken stop)
     {
         var began = ports.BootClock.GetTimestamp();
-        var told = false;
+        var isWaiting = false;
         while (true)
         {
             await membership.RefreshRecordsAsync();
             var left = wait - ports.BootClock.GetElapsedTime(began);
-            var outcome = told && left > TimeSpan.Zero ? await WaitAsync(left < Slice ? left : Slice, waitForTheLiving, ports, stop) : await lease.AcquireAsync(new AcquireOptions(), stop);
+            var outcome = isWaiting && left > TimeSpan.Zero ? await WaitAsync(left < Slice ? left : Slice, waitForTheLiving, ports, stop) : await lease.AcquireAsync(new AcquireOptions(), stop);
             if (outcome is AcquireOutcome.Acquired acquired)
             {
                 return acquired.LeaseVersion;
@@ -129,10 +129,10 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
             {
                 throw NotAcquired(outcome, wait, waitForTheLiving);
             }
-            if (!told)
+            if (!isWaiting)
             {
-                told = true;
-                ports.Say($"{Holder(outcome)}; waiting …");
+                isWaiting = true;
+                ports.Report($"{Holder(outcome)}; waiting …");
             }
         }
     }
@@ -185,5 +185,5 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
     };
 
     string Host(int id, ulong generation, string? name) =>
-        KnownHost.Call(id, membership.RecordOf(id, generation)?.Name ?? name);
+        KnownHost.Label(id, membership.RecordOf(id, generation)?.Name ?? name);
 }

@@ -8,17 +8,17 @@ sealed class AkkaClusterTransport(
     public async Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) =>
         await AskAsync<ExtendVolumeReply>(url, new ExtendMessage(request), stop) ?? await http.ExtendAsync(url, request, stop);
 
-    public async Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice) =>
-        await AskAsync<HandOverNoticeReply>(url, notice, CancellationToken.None) ?? await http.TellAsync(url, notice);
+    public async Task<HandOverNoticeReply> NotifyAsync(string url, HandOverNotice notice) =>
+        await AskAsync<HandOverNoticeReply>(url, notice, CancellationToken.None) ?? await http.NotifyAsync(url, notice);
 
     public async Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request) =>
         await AskAsync<HandOverReply>(url, new HandOverMessage(request), CancellationToken.None) ?? await http.AskForHandOverAsync(url, request);
 
-    public async Task<bool?> TellAsync(string url, EventNotice notice)
+    public async Task<bool?> NotifyAsync(string url, EventNotice notice)
     {
         if (mesh() is not { } system || directory.At(url) is not { } peer || !system.Reaches(peer))
         {
-            return await http.TellAsync(url, notice);
+            return await http.NotifyAsync(url, notice);
         }
         return (await system.AskAsync(peer, notice, timeout, CancellationToken.None) as EventNoticeReply)?.Taken;
     }

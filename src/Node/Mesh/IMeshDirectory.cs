@@ -13,7 +13,7 @@ interface IMeshDirectory
     HostGeneration? Spm { get; }
 
     /// <summary>Null if that generation of the host has no usable messaging address.</summary>
-    Peer? Find(HostGeneration life);
+    Peer? Find(HostGeneration generation);
 
     /// <summary>Finds a peer by the API address in its host record.</summary>
     Peer? At(string url);
@@ -22,7 +22,7 @@ interface IMeshDirectory
     IReadOnlyList<Peer> Others { get; }
 
     /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
-    bool IsOver(HostGeneration life);
+    bool IsOver(HostGeneration generation);
 
     /// <summary>True if a host of this pool has this key, given as the hexadecimal SHA-256 of its SubjectPublicKeyInfo.</summary>
     /// <remarks>Called during a TLS handshake. It may block for a second to read the LUN.</remarks>

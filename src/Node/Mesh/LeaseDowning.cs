@@ -34,7 +34,7 @@ sealed class LeaseDowning : IDowningProvider
             {
                 foreach (var member in cluster.State.Unreachable)
                 {
-                    if (HostGeneration.Of(member.Roles) is { } life && directory.IsOver(life))
+                    if (HostGeneration.Of(member.Roles) is { } generation && directory.IsOver(generation))
                     {
                         cluster.Down(member.Address);
                     }

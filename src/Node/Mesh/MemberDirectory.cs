@@ -7,24 +7,24 @@ namespace OvirtSpm.Node.Mesh;
 /// <param name="speaksTls">The advertised address leads directly to this node's TLS listener, without a proxy.</param>
 /// <param name="refusesPlain">Other machines must use TLS.</param>
 sealed class MemberDirectory(
-    IControlArea ground, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
+    IControlArea controlArea, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
     : IMeshDirectory
 {
     /// <summary>The wait for a read, for example during a handshake. If the storage is slower, the peer has to reconnect.</summary>
-    static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The limit for asynchronous waits: the lookup of an unknown key, and the publication of this host's record.</summary>
     static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>Unauthenticated clients can trigger lookups, so lookups share their reads, which are at least this far apart.</summary>
-    static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(250);
+    static readonly TimeSpan LookupInterval = TimeSpan.FromMilliseconds(250);
 
-    readonly MemberRecordStore store = new(ground);
+    readonly MemberRecordStore store = new(controlArea);
     readonly Lock gate = new();
     volatile RecordCopies<MemberRecord>[] known = [];
     Task reading = Task.CompletedTask;
     Task pause = Task.CompletedTask;
-    Task? nextLook;
+    Task? nextLookup;
     HostGeneration? announced;
     TaskCompletionSource announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -48,19 +48,19 @@ sealed class MemberDirectory(
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
 
     /// <summary>The latest member record of a generation; null if none has been read.</summary>
-    public MemberRecord? RecordOf(HostGeneration life) =>
-        life.Host >= 1 && life.Host <= known.Length ? known[life.Host - 1].Of(life.Generation) : null;
+    public MemberRecord? RecordOf(HostGeneration generation) =>
+        generation.Host >= 1 && generation.Host <= known.Length ? known[generation.Host - 1].Of(generation.Generation) : null;
 
     /// <summary>Returns a host's display name.</summary>
-    public string Call(int host) => KnownHost.Call(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
+    public string DisplayName(int host) => KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
-    public bool MayLead(HostGeneration life) => membership.RecordOf(life.Host, life.Generation)?.Maintenance == false;
+    public bool MayLead(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Maintenance == false;
 
-    public Peer? Find(HostGeneration life) =>
+    public Peer? Find(HostGeneration generation) =>
         // Another machine's loopback address leads back here.
-        RecordOf(life) is { IsClosed: false, Address.Length: > 0 } record
+        RecordOf(generation) is { IsClosed: false, Address.Length: > 0 } record
         && IsUsableFromHere(record, $"http://{NodeAddress.Bracketed(record.Address)}")
-            ? new Peer(life, record.Address, record.Port) : null;
+            ? new Peer(generation, record.Address, record.Port) : null;
 
     public Peer? At(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there) && At(there.IdnHost, there.Port) is { } record
         ? Find(new HostGeneration(record.Host, record.Generation)) : null;
@@ -79,16 +79,16 @@ sealed class MemberDirectory(
     bool IsUsableFromHere(MemberRecord member, string url) =>
         member.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(url);
 
-    public bool IsOver(HostGeneration life) =>
-        membership.Keeper?.Hosts.Find(life.Host) is { } seen
-        && (seen.Generation > life.Generation || seen.Generation == life.Generation && seen.State is HostState.Dead or HostState.Free);
+    public bool IsOver(HostGeneration generation) =>
+        membership.Keeper?.Hosts.Find(generation.Host) is { } seen
+        && (seen.Generation > generation.Generation || seen.Generation == generation.Generation && seen.State is HostState.Dead or HostState.Free);
 
     /// <returns>The host id whose record names this key; null if a read that started after this call finds none.</returns>
     public async ValueTask<int?> HostOfAsync(string key)
     {
         if (HostOf(key) is null)
         {
-            await LookAsync(WaitLimit);
+            await LookupAsync(WaitLimit);
         }
         return HostOf(key);
     }
@@ -101,13 +101,13 @@ sealed class MemberDirectory(
         if (HostOf(key) is null)
         {
             var startsAtOnce = pause.IsCompleted && reading.IsCompleted;
-            LookAsync(startsAtOnce ? LookLimit : TimeSpan.Zero).Wait();
+            LookupAsync(startsAtOnce ? ReadTimeout : TimeSpan.Zero).Wait();
         }
         return HostOf(key) is not null;
     }
 
     /// <summary>Reads the records if no host is known at this address.</summary>
-    public Task LookForAsync(string host, int port) => At(host, port) is null ? LookAsync(LookLimit) : Task.CompletedTask;
+    public Task DiscoverAsync(string host, int port) => At(host, port) is null ? LookupAsync(ReadTimeout) : Task.CompletedTask;
 
     public bool IsAnnounced
     {
@@ -136,17 +136,17 @@ sealed class MemberDirectory(
     /// <exception cref="IOException">The LUN failed.</exception>
     public async Task<bool> RefreshAsync()
     {
-        Task looking;
+        Task pending;
         lock (gate)
         {
-            looking = reading = reading.IsCompleted
+            pending = reading = reading.IsCompleted
                 ? ReadAsync(Math.Min(SpmLayout.Hosts, Math.Max(membership.Identity.HostId, membership.Keeper?.Hosts.HighestUsed ?? 0))) : reading;
         }
-        if (await Task.WhenAny(looking, Task.Delay(LookLimit, clock)) != looking)
+        if (await Task.WhenAny(pending, Task.Delay(ReadTimeout, clock)) != pending)
         {
             return false;
         }
-        await looking;
+        await pending;
         return true;
     }
 
@@ -160,7 +160,7 @@ sealed class MemberDirectory(
         {
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
-                ground.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached,
+                controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached,
                 NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
                 { MapsOversized = true });
             if (written is not null)
@@ -177,15 +177,15 @@ sealed class MemberDirectory(
 
     /// <summary>Reads the records of all host ids, for a host that has just joined. Never fails: the host then stays unknown.</summary>
     /// <remarks>A read that is already running does not count: it may have passed the record before that was written.</remarks>
-    Task LookAsync(TimeSpan limit)
+    Task LookupAsync(TimeSpan limit)
     {
         lock (gate)
         {
-            return Task.WhenAny(nextLook ??= NextLookAsync(), Task.Delay(limit, clock));
+            return Task.WhenAny(nextLookup ??= NextLookupAsync(), Task.Delay(limit, clock));
         }
     }
 
-    async Task NextLookAsync()
+    async Task NextLookupAsync()
     {
         await pause.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         for (var isOurs = false; !isOurs;)
@@ -196,7 +196,7 @@ sealed class MemberDirectory(
                 isOurs = reading.IsCompleted;
                 if (isOurs)
                 {
-                    (nextLook, pause, reading) = (null, Task.Delay(LookPause), ReadAsync(SpmLayout.Hosts));
+                    (nextLookup, pause, reading) = (null, Task.Delay(LookupInterval), ReadAsync(SpmLayout.Hosts));
                 }
                 running = reading;
             }

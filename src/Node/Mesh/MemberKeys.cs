@@ -20,5 +20,5 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public void Refuse(string at, bool answers) => refused(at, answers);
 
-    public Task LookForAsync(string host, int port) => directory.LookForAsync(host, port);
+    public Task DiscoverAsync(string host, int port) => directory.DiscoverAsync(host, port);
 }

@@ -19,16 +19,16 @@ sealed class MeshEndpoint : ReceiveActor
         Receive<ExtendMessage>(ask => _ = AtLeaderAsync(ask.Hops, ask with { Hops = ask.Hops + 1 }, async () => await node.AskAsync(ask.Request), Sender));
         Receive<HandOverMessage>(ask => _ = AtLeaderAsync(ask.Hops, ask with { Hops = ask.Hops + 1 }, async () => await node.Hosts.HandOverAsync(ask.Request), Sender));
         Receive<EventNotice>(notice => _ = AnswerAsync(() => Task.FromResult<object?>(node.Take(notice)), Sender));
-        Receive<HandOverNotice>(notice => _ = AnswerAsync(async () => await node.Hosts.HearAsync(notice), Sender));
+        Receive<HandOverNotice>(notice => _ = AnswerAsync(async () => await node.Hosts.HandleNoticeAsync(notice), Sender));
     }
 
     /// <param name="next">The message to forward if another host is the SPM.</param>
-    Task AtLeaderAsync(int hops, object next, Func<Task<object?>> answer, IActorRef asker) => AnswerAsync(
+    Task AtLeaderAsync(int hops, object next, Func<Task<object?>> answer, IActorRef sender) => AnswerAsync(
         async () =>
         {
             if (await node.RedirectToLeaderAsync() is { } leader)
             {
-                return PassOn(leader, hops, next, asker);
+                return PassOn(leader, hops, next, sender);
             }
             try
             {
@@ -41,50 +41,50 @@ sealed class MeshEndpoint : ReceiveActor
                 {
                     throw;
                 }
-                return PassOn(successor, hops, next, asker);
+                return PassOn(successor, hops, next, sender);
             }
         },
-        asker);
+        sender);
 
     /// <returns>The reply to send from here; null if the request was forwarded.</returns>
-    object? PassOn(string url, int hops, object next, IActorRef asker)
+    object? PassOn(string url, int hops, object next, IActorRef sender)
     {
         if (hops >= MostHops || peerAt(url) is not { } leader)
         {
             return new ElsewhereMessage();
         }
-        leader.Tell(next, asker);
+        leader.Tell(next, sender);
         return null;
     }
 
     /// <param name="answer">Returns the reply, or null if another host will send it.</param>
-    static async Task AnswerAsync(Func<Task<object?>> answer, IActorRef asker)
+    static async Task AnswerAsync(Func<Task<object?>> answer, IActorRef sender)
     {
-        object? words;
+        object? reply;
         try
         {
-            words = await answer();
+            reply = await answer();
         }
         catch (Refusal refusal)
         {
-            words = new RefusedMessage(refusal.Code, refusal.Message);
+            reply = new RefusedMessage(refusal.Code, refusal.Message);
         }
         catch (IOException failed)
         {
-            words = new RefusedMessage(RefusalCode.Unavailable, failed.Message);
+            reply = new RefusedMessage(RefusalCode.Unavailable, failed.Message);
         }
         catch (Exception failed)
         {
             Defects.Note(failed, "another host's message");
             // Make the sender retry over HTTP, which reports the error. Without a reply, it would wait for the timeout.
-            words = new ElsewhereMessage();
+            reply = new ElsewhereMessage();
         }
-        if (words is not null)
+        if (reply is not null)
         {
-            asker.Tell(IsTooLong(words) ? new ElsewhereMessage() : words);
+            sender.Tell(IsTooLong(reply) ? new ElsewhereMessage() : reply);
         }
     }
 
     /// <summary>Akka silently drops oversized messages. A segment takes up to 100 bytes.</summary>
-    static bool IsTooLong(object words) => words is ExtendVolumeReply { Segments.Count: > MeshSettings.LargestMessageBytes / 200 };
+    static bool IsTooLong(object reply) => reply is ExtendVolumeReply { Segments.Count: > MeshSettings.LargestMessageBytes / 200 };
 }

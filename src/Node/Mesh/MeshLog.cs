@@ -15,29 +15,29 @@ sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSe
 
     static readonly string[] ofConnections = ["Cluster Node", "No response from remote", "Association with remote system", "Disassociated", "Tried to associate"];
 
-    readonly Dictionary<string, long> toldAt = [];
+    readonly Dictionary<string, long> loggedAt = [];
 
     public MeshLog()
     {
         var log = Context.System.Settings.Setup.Get<MeshSetup>().Value.Log;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(said =>
+        Receive<LogEvent>(entry =>
         {
-            var line = FirstLine(said);
+            var line = FirstLine(entry);
             // Identify the kind of warning by its text up to the first address or number.
             var kind = new string([.. line.TakeWhile(c => c is not '[' && !char.IsAsciiDigit(c))]);
             if (ofConnections.Any(words => line.StartsWith(words, StringComparison.Ordinal)))
             {
                 return;
             }
-            if (!toldAt.TryGetValue(kind, out var at) || Environment.TickCount64 - at > Again.TotalMilliseconds)
+            if (!loggedAt.TryGetValue(kind, out var at) || Environment.TickCount64 - at > Again.TotalMilliseconds)
             {
-                toldAt[kind] = Environment.TickCount64;
+                loggedAt[kind] = Environment.TickCount64;
                 log.Warn($"host messaging: {line}");
             }
         });
     }
 
-    static string FirstLine(LogEvent said) =>
-        ((said.Message?.ToString() is { Length: > 0 } text ? text : said.Cause?.Message) ?? said.LogSource).Split('\n')[0].Trim();
+    static string FirstLine(LogEvent entry) =>
+        ((entry.Message?.ToString() is { Length: > 0 } text ? text : entry.Cause?.Message) ?? entry.LogSource).Split('\n')[0].Trim();
 }

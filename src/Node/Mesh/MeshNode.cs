@@ -43,7 +43,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         {
             return Now >= nextBegin && Begin(self, node);
         }
-        switch (MeshStep.Next(Look(now, self)))
+        switch (MeshStep.Next(Observe(now, self)))
         {
             case MeshStep.Found:
                 hasFounded = true;
@@ -53,8 +53,8 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
                 (asked, hasFounded) = (spm, false);
                 now.Join(spm);
                 break;
-            case MeshStep.BeginAnew(var why):
-                log.Say($"host messaging is restarting: {why}");
+            case MeshStep.Restart(var why):
+                log.Info($"host messaging is restarting: {why}");
                 await EndAsync(now);
                 return Now >= nextBegin && Begin(self, node);
             case MeshStep.Stay when now.Place == MeshPlace.Inside && strayedSince is null && Now - began > LongestPause:
@@ -69,13 +69,13 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     public async ValueTask DisposeAsync() => await EndAsync();
 
-    MeshLook Look(MeshSystem now, HostGeneration self)
+    MeshState Observe(MeshSystem now, HostGeneration self)
     {
         var (place, spm) = (now.Place, directory.Spm);
         var peer = spm is { } there && there != self ? directory.Find(there) : null;
         var isStray = place == MeshPlace.Inside && peer is not null && !now.Members.Contains(peer.HostGeneration);
         strayedSince = isStray ? strayedSince ?? Now : null;
-        return new MeshLook(self, spm, peer, place, asked, hasFounded, Now - strayedSince);
+        return new MeshState(self, spm, peer, place, asked, hasFounded, Now - strayedSince);
     }
 
     /// <exception cref="IOException">No port could be bound. A later step retries.</exception>
@@ -96,7 +96,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         }
         if (port != system.Port)
         {
-            log.Say($"host messaging at {settings.Told} port {system.Port}");
+            log.Info($"host messaging at {settings.Advertised} port {system.Port}");
         }
         // Reuse the port after a restart: a firewall may allow it, and peers may reconnect to it.
         port = system.Port;

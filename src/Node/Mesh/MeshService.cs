@@ -8,33 +8,33 @@ namespace OvirtSpm.Node.Mesh;
 /// </summary>
 /// <remarks>No request depends on the mesh: after any failure here, requests fall back to HTTP.</remarks>
 /// <param name="mesh">Null where messages cannot reach this host.</param>
-/// <param name="told">The messaging address to advertise.</param>
-sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
-    : INetworkSight, IAsyncDisposable
+/// <param name="advertised">The messaging address to advertise.</param>
+sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string advertised, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
+    : INetworkView, IAsyncDisposable
 {
     static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long a host may take from publishing its record to joining the mesh, when many hosts start together.</summary>
-    static readonly TimeSpan JoinPatience = TimeSpan.FromMinutes(1);
+    static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Limits the immediate rereads for a new SPM's member record, because an earlier release never writes one.</summary>
-    const int MostLooks = 10;
+    const int MaxSpmLookups = 10;
 
     /// <summary>The number of poll intervals after which all hosts should have read a new key. It allows for one slow read.</summary>
-    const int LooksUntilRead = 3;
+    const int KeyPropagationPolls = 3;
 
     readonly Dictionary<HostGeneration, TimeSpan> missedFrom = [];
     readonly NetworkReports reports = new();
-    readonly KeyChange rekeying = new(key, LooksUntilRead * recordsPace, clock);
-    volatile NetworkSight? sight;
+    readonly KeyChange rekeying = new(key, KeyPropagationPolls * recordsPace, clock);
+    volatile NetworkView? view;
     (HostGeneration? Spm, int Looks) searched;
     TimeSpan? readAt;
-    bool isTold;
-    bool hasGreeted;
+    bool isPublished;
+    bool isWarm;
     MeshSystem? seenFrom;
     string? failure;
 
-    public NetworkSight? Now => sight;
+    public NetworkView? Now => view;
 
     /// <inheritdoc cref="IPeerMessages.Reaches"/>
     public IReadOnlyDictionary<int, bool> Reaches { get; private set; } = new Dictionary<int, bool>();
@@ -42,12 +42,12 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
     /// <inheritdoc cref="IPeerMessages.RekeyAsync"/>
     public Task RekeyAsync() => directory.Self is null
         ? throw Refusal.Unavailable("this node does not currently hold its host id, so it cannot publish its new key. "
-            + "Try again when it does.") : rekeying.AskAsync();
+            + "Try again when it does.") : rekeying.RequestAsync();
 
     /// <inheritdoc cref="IPeerMessages.TlsOf"/>
-    public string? TlsOf(HostGeneration life) =>
-        (life == directory.Self ? directory.Tls
-            : directory.RecordOf(life) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
+    public string? TlsOf(HostGeneration generation) =>
+        (generation == directory.Self ? directory.Tls
+            : directory.RecordOf(generation) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
     {
         (true, true) => "only",
         (true, _) => "yes",
@@ -91,24 +91,24 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
                 var record = directory.RecordOf(peer.HostGeneration)!;
                 reports.Read(Time, record.Host, record.Sequence, record.Reached);
             }
-            isTold &= directory.IsPublished(key);
+            isPublished &= directory.IsPublished(key);
         }
-        if (rekeying.Step(isTold))
+        if (rekeying.Step(isPublished))
         {
-            isTold = false;
+            isPublished = false;
             if (key.NextHash.Length == 0 && mesh is not null)
             {
-                log.Say("this host has a new key; host messaging is restarting with it");
+                log.Info("this host has a new key; host messaging is restarting with it");
                 await mesh.EndAsync();
             }
         }
-        if (!isTold && mesh?.System is null && directory.Self is not null)
+        if (!isPublished && mesh?.System is null && directory.Self is not null)
         {
             // Publish the key even without a messaging address, because other hosts need it to authenticate this one.
             await directory.PublishAsync(key.Hash, "", 0, 0, key.NextHash);
-            isTold = true;
+            isPublished = true;
         }
-        isTold &= mesh is null || !await mesh.StepAsync(node);
+        isPublished &= mesh is null || !await mesh.StepAsync(node);
         if (mesh?.System is not { } system)
         {
             Forget();
@@ -117,28 +117,28 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         if (system != seenFrom)
         {
             // A new actor system must join first. Restart the grace periods, so that peers are not yet reported as unreachable.
-            (seenFrom, hasGreeted) = (system, false);
+            (seenFrom, isWarm) = (system, false);
             missedFrom.Clear();
         }
-        Greet(system);
-        var seen = See(system);
-        sight = seen;
-        if (!isTold || reports.IsDue(Time, seen.Reached, isWhole: seen.Reached == seen.Others && !system.IsAnyMissed))
+        WarmUp(system);
+        var seen = Observe(system);
+        view = seen;
+        if (!isPublished || reports.IsDue(Time, seen.Reached, isWhole: seen.Reached == seen.Others && !system.IsAnyMissed))
         {
-            await directory.PublishAsync(key.Hash, told, system.Port, seen.Reached, key.NextHash);
-            reports.Said(Time, seen.Reached);
-            isTold = true;
+            await directory.PublishAsync(key.Hash, advertised, system.Port, seen.Reached, key.NextHash);
+            reports.Published(Time, seen.Reached);
+            isPublished = true;
         }
     }
 
-    void Forget() => (sight, Reaches) = (null, new Dictionary<int, bool>());
+    void Forget() => (view, Reaches) = (null, new Dictionary<int, bool>());
 
     /// <summary>Sends an extend for a nonexistent volume, so that the code path is JIT-compiled before a guest needs it.</summary>
-    void Greet(MeshSystem system)
+    void WarmUp(MeshSystem system)
     {
-        if (!hasGreeted && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
+        if (!isWarm && directory.Spm is { } spm && spm != directory.Self && directory.Find(spm) is { } peer && system.Reaches(peer))
         {
-            hasGreeted = true;
+            isWarm = true;
             var request = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
             _ = system.AskAsync(peer, new ExtendMessage(request), Timeout.InfiniteTimeSpan, CancellationToken.None);
         }
@@ -151,20 +151,20 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
         {
             searched = (spm, 0);
         }
-        if (spm is { } there && there != directory.Self && directory.Find(there) is null && searched.Looks < MostLooks)
+        if (spm is { } there && there != directory.Self && directory.Find(there) is null && searched.Looks < MaxSpmLookups)
         {
             searched.Looks++;
             return true;
         }
-        var isCurious = spm == directory.Self || sight is { } seen && seen.Reached < seen.Others;
-        return readAt is not { } at || Time - at >= (isCurious ? NetworkSight.ReadEvery : recordsPace);
+        var needsFreshReports = spm == directory.Self || view is { } seen && seen.Reached < seen.Others;
+        return readAt is not { } at || Time - at >= (needsFreshReports ? NetworkView.ReadEvery : recordsPace);
     }
 
     /// <remarks>
     /// In Akka, each host monitors at most nine others. In a larger pool they serve as a sample: an isolated host loses them, and a healthy
     /// host reaches them.
     /// </remarks>
-    NetworkSight See(MeshSystem system)
+    NetworkView Observe(MeshSystem system)
     {
         var (others, members) = (directory.Others, system.Others);
         foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).ToList())
@@ -172,36 +172,36 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string told,
             missedFrom.Remove(gone);
         }
         var (reaches, watched) = (new Dictionary<int, bool>(), new List<SeenHost>());
-        foreach (var life in others.Select(peer => peer.HostGeneration))
+        foreach (var generation in others.Select(peer => peer.HostGeneration))
         {
-            var isMember = members.TryGetValue(life, out var seen);
+            var isMember = members.TryGetValue(generation, out var seen);
             // A host that was reachable before is reported immediately. A new one gets time to join.
-            var from = missedFrom[life] = seen.IsReached ? Time : missedFrom.GetValueOrDefault(life, Time + JoinPatience);
+            var from = missedFrom[generation] = seen.IsReached ? Time : missedFrom.GetValueOrDefault(generation, Time + JoinTimeout);
             if (Time >= from)
             {
-                reaches[life.Host] = seen.IsReached;
+                reaches[generation.Host] = seen.IsReached;
                 if (seen.IsOwnTrial || !isMember)
                 {
-                    watched.Add(reports.Of(Time, life.Host, seen.IsReached, directory.MayLead(life)));
+                    watched.Add(reports.Of(Time, generation.Host, seen.IsReached, directory.MayLead(generation)));
                 }
             }
         }
-        TellChanges(reaches);
+        LogChanges(reaches);
         Reaches = reaches;
-        return NetworkSight.Of(watched);
+        return NetworkView.Of(watched);
     }
 
-    void TellChanges(Dictionary<int, bool> now)
+    void LogChanges(Dictionary<int, bool> now)
     {
         foreach (var (host, isReached) in now.Where(host => host.Value != Reaches.GetValueOrDefault(host.Key, true)))
         {
             if (isReached)
             {
-                log.Say($"{directory.Call(host)} is reachable over the network again");
+                log.Info($"{directory.DisplayName(host)} is reachable over the network again");
             }
             else
             {
-                log.Warn($"{directory.Call(host)} is running but unreachable over the network: check the network between the two hosts");
+                log.Warn($"{directory.DisplayName(host)} is running but unreachable over the network: check the network between the two hosts");
             }
         }
     }

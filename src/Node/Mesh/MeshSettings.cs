@@ -5,9 +5,9 @@ namespace OvirtSpm.Node.Mesh;
 
 /// <summary>This host's messaging endpoint.</summary>
 /// <param name="Bind">The address that it listens on.</param>
-/// <param name="Told">The advertised host name or address. Akka drops messages that are sent to any other.</param>
+/// <param name="Advertised">The advertised host name or address. Akka drops messages that are sent to any other.</param>
 /// <param name="Port">0 lets the kernel choose.</param>
-sealed record MeshSettings(IPAddress Bind, string Told, int Port)
+sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
 {
     /// <summary>Large enough for an extend reply with thousands of segments. Larger messages are rejected before they are read.</summary>
     public const int LargestMessageBytes = 4 << 20;
@@ -23,7 +23,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
     /// are 100 ms, because they dominate an idle node's CPU time. The adapter's type name must not contain a space, or Akka keeps the
     /// quotes around it.
     /// </remarks>
-    public Config Configuration(HostGeneration life) => ConfigurationFactory.ParseString($$"""
+    public Config Configuration(HostGeneration generation) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
         akka.stdout-loglevel = OFF
         akka.loggers = ["{{typeof(MeshLog).FullName}}, {{assembly}}"]
@@ -48,7 +48,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
         akka.remote.dot-netty.tcp.applied-adapters = [admission]
         spm.connections-per-period = {{ConnectionsPerPeriod}}
         akka.remote.dot-netty.tcp.hostname = "{{Bind}}"
-        akka.remote.dot-netty.tcp.public-hostname = "{{Told}}"
+        akka.remote.dot-netty.tcp.public-hostname = "{{Advertised}}"
         akka.remote.dot-netty.tcp.port = {{Port}}
         akka.remote.dot-netty.tcp.tcp-reuse-addr = off
         akka.remote.dot-netty.tcp.enable-ssl = on
@@ -58,7 +58,7 @@ sealed record MeshSettings(IPAddress Bind, string Told, int Port)
         akka.cluster.run-coordinated-shutdown-when-down = off
         akka.cluster.allow-weakly-up-members = 1 s
         akka.cluster.log-info = off
-        akka.cluster.roles = ["{{life.Role}}"]
+        akka.cluster.roles = ["{{generation.Role}}"]
         akka.cluster.scheduler.tick-duration = 100 ms
         """);
 }

@@ -10,7 +10,7 @@ abstract record MeshStep
     /// <summary>
     /// How long the SPM may be missing from this host's mesh before a restart. Gossip spreads a join within a second or two.
     /// </summary>
-    public static readonly TimeSpan StrayPatience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan StrayTimeout = TimeSpan.FromSeconds(5);
 
     public sealed record Stay : MeshStep;
 
@@ -19,19 +19,19 @@ abstract record MeshStep
     public sealed record Join(Peer Spm) : MeshStep;
 
     /// <summary>Restart the actor system, because Akka lets a system join a cluster only once.</summary>
-    public sealed record BeginAnew(string Why) : MeshStep;
+    public sealed record Restart(string Why) : MeshStep;
 
     static readonly MeshStep stay = new Stay();
 
-    public static MeshStep Next(MeshLook look) => look switch
+    public static MeshStep Next(MeshState state) => state switch
     {
-        { Place: MeshPlace.TakenOff } => new BeginAnew("the other hosts removed this host from their member list"),
+        { Place: MeshPlace.Removed } => new Restart("the other hosts removed this host from their member list"),
         { Spm: null } => stay,
-        { Place: MeshPlace.Inside, StrayedFor: { } strayed } when strayed >= StrayPatience => new BeginAnew("the SPM is in another mesh"),
+        { Place: MeshPlace.Inside, StrayedFor: { } strayed } when strayed >= StrayTimeout => new Restart("the SPM is in another mesh"),
         { Place: MeshPlace.Inside } => stay,
-        { Spm: { } spm, Self: var self } when spm == self => look.HasFounded ? stay : new Found(),
+        { Spm: { } spm, Self: var self } when spm == self => state.HasFounded ? stay : new Found(),
         // Akka retries a join by itself. Request a new one only if the SPM's endpoint has changed.
-        { SpmPeer: { } peer } when look.Asked != peer => new Join(peer),
+        { SpmPeer: { } peer } when state.Asked != peer => new Join(peer),
         _ => stay,
     };
 }
@@ -44,7 +44,7 @@ enum MeshPlace
     Inside,
 
     /// <summary>Removed from the mesh.</summary>
-    TakenOff,
+    Removed,
 }
 
 /// <param name="Spm">The owner of the SPM lease; null if there is none, or it is unknown.</param>
@@ -54,5 +54,5 @@ enum MeshPlace
 /// <param name="StrayedFor">
 /// How long the SPM has been missing from this host's mesh despite having a messaging address; null if it is not.
 /// </param>
-sealed record MeshLook(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
+sealed record MeshState(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
     TimeSpan? StrayedFor);

@@ -12,7 +12,7 @@ sealed class MeshSystem : IAsyncDisposable
 {
     const string Name = "spm";
 
-    static readonly TimeSpan LeavePatience = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(1);
 
     static MeshSystem() => BufferPool.KeepSmall();
 
@@ -21,9 +21,9 @@ sealed class MeshSystem : IAsyncDisposable
     readonly PeerLinks links;
     bool wasInside;
 
-    MeshSystem(ActorSystem system, HostGeneration life)
+    MeshSystem(ActorSystem system, HostGeneration generation)
     {
-        (this.system, HostGeneration) = (system, life);
+        (this.system, HostGeneration) = (system, generation);
         cluster = Akka.Cluster.Cluster.Get(system);
         links = new PeerLinks(system);
     }
@@ -40,7 +40,7 @@ sealed class MeshSystem : IAsyncDisposable
             var own = cluster.SelfMember.Status;
             var isInside = own is MemberStatus.Joining or MemberStatus.WeaklyUp or MemberStatus.Up;
             wasInside |= isInside;
-            return cluster.IsTerminated || wasInside && !isInside ? MeshPlace.TakenOff : isInside ? MeshPlace.Inside : MeshPlace.Outside;
+            return cluster.IsTerminated || wasInside && !isInside ? MeshPlace.Removed : isInside ? MeshPlace.Inside : MeshPlace.Outside;
         }
     }
 
@@ -55,9 +55,9 @@ sealed class MeshSystem : IAsyncDisposable
             var others = new Dictionary<HostGeneration, (bool, bool)>();
             foreach (var member in now.Members)
             {
-                if (HostGeneration.Of(member.Roles) is { } life && life != HostGeneration)
+                if (HostGeneration.Of(member.Roles) is { } generation && generation != HostGeneration)
                 {
-                    others[life] = (IsReached(member, now), cluster.FailureDetector.IsMonitoring(member.Address));
+                    others[generation] = (IsReached(member, now), cluster.FailureDetector.IsMonitoring(member.Address));
                 }
             }
             return others;
@@ -73,9 +73,9 @@ sealed class MeshSystem : IAsyncDisposable
     /// <param name="node">Serves the requests of other hosts.</param>
     /// <exception cref="IOException">The port cannot be bound.</exception>
     public static MeshSystem Start(
-        MeshSettings settings, HostGeneration life, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
+        MeshSettings settings, HostGeneration generation, NodeKey key, IMeshDirectory directory, INodeService node, ILogger log)
     {
-        ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(settings.Configuration(life))
+        ActorSystemSetup setup = BootstrapSetup.Create().WithConfig(settings.Configuration(generation))
             .And(new MeshSetup(directory, log))
             .And(SerializationSetup.Create(made => [SerializerDetails.Create("spm", new MeshSerializer(made), [.. MeshSerializer.Types])]))
             // No message is read unless both sides present a key that is published on the LUN.
@@ -96,7 +96,7 @@ sealed class MeshSystem : IAsyncDisposable
             // Akka runs CoordinatedShutdown after a failed handshake, which any client can cause. It runs only once per system, so use it
             // up here, where it has no effect.
             CoordinatedShutdown.Get(system).Run(CoordinatedShutdown.UnknownReason.Instance, CoordinatedShutdown.PhaseActorSystemTerminate);
-            var mesh = new MeshSystem(system, life);
+            var mesh = new MeshSystem(system, generation);
             Func<string, ActorSelection?> peerAt = url => directory.At(url) is { } peer && mesh.Reaches(peer) ? mesh.EndpointOf(peer) : null;
             system.ActorOf(Props.Create(() => new MeshEndpoint(node, peerAt)), "node");
             return mesh;
@@ -156,8 +156,8 @@ sealed class MeshSystem : IAsyncDisposable
         links.LoseAll();
         if (Place == MeshPlace.Inside)
         {
-            using var patience = new CancellationTokenSource(LeavePatience);
-            await cluster.LeaveAsync(patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using var timeout = new CancellationTokenSource(LeaveTimeout);
+            await cluster.LeaveAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         // Silence Akka, which would print irrelevant connection warnings to the terminal during shutdown.
         system.EventStream.SetLogLevel(Akka.Event.Logging.LogLevelFor("off"));

@@ -24,7 +24,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
             return;
         }
         // The first measurement defines the metric's labels, so a tagged instrument must start by recording 0 for each known value.
-        var into = metric ?? Make([.. tags.ToArray().Select(tag => tag.Key)]);
+        var into = metric ?? Create([.. tags.ToArray().Select(tag => tag.Key)]);
         var values = into.Labels.Length == 0 ? [] : new string[into.Labels.Length];
         for (var at = 0; at < values.Length; at++)
         {
@@ -40,7 +40,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
     {
         if (!instrument.IsObservable)
         {
-            _ = metric ?? Make([]);
+            _ = metric ?? Create([]);
         }
         (before, current) = (current, []);
     }
@@ -66,7 +66,7 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
         return "";
     }
 
-    Metric Make(string[] labels)
+    Metric Create(string[] labels)
     {
         lock (making)
         {

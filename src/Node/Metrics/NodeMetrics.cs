@@ -50,7 +50,7 @@ public sealed class NodeMetrics : IDisposable
         messages = meter.CreateCounter<long>("spm_messages_total", null, "Requests to other hosts, by transport.");
         foreach (var way in new[] { "akka", "http" })
         {
-            Asked(way, 0);
+            CountRequest(way, 0);
         }
         refused = meter.CreateCounter<long>("spm_peer_refused_total", null,
             "Peers that failed verification as the expected host of this pool, by their key or by their response.");
@@ -122,7 +122,7 @@ public sealed class NodeMetrics : IDisposable
     /// <summary>R6: late writes of a former SPM, detected by the periodic header check or by a commit.</summary>
     public Counter<long> StaleWrites { get; }
 
-    /// <summary>Tag <c>kind</c>; use <see cref="Noted"/>.</summary>
+    /// <summary>Tag <c>kind</c>; use <see cref="CountEvent"/>.</summary>
     public Counter<long> Events { get; }
 
     public Counter<long> EventsDropped { get; }
@@ -145,12 +145,12 @@ public sealed class NodeMetrics : IDisposable
     /// <param name="outcome"><c>done</c> or a refusal code in lower case. Keep the set small, because each value creates a series.</param>
     public void Extended(string outcome) => Extends.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    public void Noted(string kind) => Events.Add(1, new KeyValuePair<string, object?>("kind", kind));
+    public void CountEvent(string kind) => Events.Add(1, new KeyValuePair<string, object?>("kind", kind));
 
     public void PeerRefused(string why, int count = 1) => refused.Add(count, new KeyValuePair<string, object?>("why", why));
 
     /// <param name="way"><c>akka</c> or <c>http</c>.</param>
-    public void Asked(string way, int times = 1) => messages.Add(times, new KeyValuePair<string, object?>("way", way));
+    public void CountRequest(string way, int times = 1) => messages.Add(times, new KeyValuePair<string, object?>("way", way));
 
     public void Dispose() => Meter.Dispose();
 

@@ -14,11 +14,11 @@ sealed class HookedCommands(IStoragePool pool, PoolHooks hooks) : IStoragePool
 }
 
 /// <summary>Runs the hooks of an offline import.</summary>
-/// <param name="look">Serves the read-only requests that the hooks need.</param>
-sealed class HookedTransfer(IFileTransfer transfer, PoolHooks hooks, IStoragePool look) : IFileTransfer
+/// <param name="reader">Serves the read-only requests that the hooks need.</param>
+sealed class HookedTransfer(IFileTransfer transfer, PoolHooks hooks, IStoragePool reader) : IFileTransfer
 {
     public Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
-        hooks.MakeAsync(HookVerb.Import, request, look, () => transfer.ImportAsync(request, file, progress, stop), stop);
+        hooks.CreateAsync(HookVerb.Import, request, reader, () => transfer.ImportAsync(request, file, progress, stop), stop);
 
     public Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) => transfer.ExportAsync(reference, path, format, progress, stop);
 
@@ -28,6 +28,6 @@ sealed class HookedTransfer(IFileTransfer transfer, PoolHooks hooks, IStoragePoo
     public async ValueTask DisposeAsync()
     {
         await transfer.DisposeAsync();
-        await look.DisposeAsync();
+        await reader.DisposeAsync();
     }
 }

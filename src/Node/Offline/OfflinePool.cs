@@ -25,14 +25,14 @@ sealed class OfflinePool : IStoragePool
     /// <param name="wait">When the SPM does not answer, wait until it is proven dead.</param>
     /// <exception cref="Refusal">An SPM is alive, no offline host id is free, or the domain is damaged.</exception>
     public static async Task<OfflinePool> OpenAsync(
-        IControlArea ground, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
+        IControlArea controlArea, OfflinePorts ports, bool wait, Func<PoolFence, Membership, Task<TermStart>> begin,
         Func<ITerm, Membership, Task<ILeadingPool>> lead, CancellationToken stop)
     {
-        var spm = await OfflineSpm.JoinAsync(ground, ports, stop);
+        var spm = await OfflineSpm.JoinAsync(controlArea, ports, stop);
         var membership = spm.Membership;
         try
         {
-            await RefuseStrangersAsync(ground, membership, ports, wait, stop);
+            await RefuseStrangersAsync(controlArea, membership, ports, wait, stop);
             var term = await spm.LeadAsync<ITerm>(wait, async fence => await begin(fence, membership) switch
             {
                 TermStart.Begun begun => new Led<ITerm>.Done(begun.Term),
@@ -66,7 +66,7 @@ sealed class OfflinePool : IStoragePool
     static async Task RefuseStrangersAsync(
         IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
     {
-        var strange = await membership.StrangersOnDiskAsync();
+        var strange = await membership.ForeignHostsOnDiskAsync();
         if (strange.Count == 0)
         {
             return;
@@ -82,7 +82,7 @@ sealed class OfflinePool : IStoragePool
             throw Refusal.Conflict($"{living.Name} is alive but has no ovirt-spm host record: oVirt is running this pool, "
                 + "or a node is just starting. Send the request there.");
         }
-        if ((await membership.StrangersOnDiskAsync()).FirstOrDefault(now => !strange.Any(dead => dead.IsSameLife(now))) is { } joined)
+        if ((await membership.ForeignHostsOnDiskAsync()).FirstOrDefault(now => !strange.Any(dead => dead.IsUnchanged(now))) is { } joined)
         {
             throw Refusal.Conflict($"{joined.Name} joined during the wait, and has no ovirt-spm host record: oVirt is running this pool.");
         }

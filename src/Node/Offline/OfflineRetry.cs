@@ -5,9 +5,9 @@ namespace OvirtSpm.Node.Offline;
 /// </summary>
 sealed class OfflineRetry(OfflinePorts ports, CancellationToken stop)
 {
-    static readonly TimeSpan SaysAfter = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan ReportAfter = TimeSpan.FromSeconds(5);
     readonly long began = ports.BootClock.GetTimestamp();
-    bool said;
+    bool reported;
 
     public static TimeSpan Limit { get; } = TimeSpan.FromSeconds(60);
 
@@ -19,10 +19,10 @@ sealed class OfflineRetry(OfflinePorts ports, CancellationToken stop)
         {
             return false;
         }
-        if (waited > SaysAfter && !said)
+        if (waited > ReportAfter && !reported)
         {
-            said = true;
-            ports.Say($"waiting for {forWhom}, {Limit.TotalSeconds:0} s at most …");
+            reported = true;
+            ports.Report($"waiting for {forWhom}, {Limit.TotalSeconds:0} s at most …");
         }
         // Add jitter, so that concurrent commands do not keep colliding.
         await Task.Delay(TimeSpan.FromMilliseconds(200 + ports.Choice.Pick(300, "pause before asking again, ms")), ports.BootClock, stop);

@@ -8,27 +8,27 @@ sealed class OfflineSpm : IAsyncDisposable
     internal static readonly TimeSpan FenceMargin = TimeSpan.FromMilliseconds(200);
     const int MostTries = 3;
 
-    readonly IControlArea ground;
+    readonly IControlArea controlArea;
     readonly OfflinePorts ports;
-    readonly OfflineRetry patience;
+    readonly OfflineRetry retry;
     readonly ResourceLease lease;
     readonly CancellationTokenSource renewing = new();
     readonly Task<LeaseLost> renewal;
     PoolFence? fence;
 
-    OfflineSpm(IControlArea ground, OfflinePorts ports, OfflineRetry patience, Membership membership)
+    OfflineSpm(IControlArea controlArea, OfflinePorts ports, OfflineRetry retry, Membership membership)
     {
-        (this.ground, this.ports, this.patience, Membership, lease) = (ground, ports, patience, membership, membership.SpmLease!);
+        (this.controlArea, this.ports, this.retry, Membership, lease) = (controlArea, ports, retry, membership, membership.SpmLease!);
         renewal = membership.Keeper!.RunAsync(renewing.Token);
     }
 
     public Membership Membership { get; }
 
     /// <exception cref="Refusal">Every offline host id is in use or damaged.</exception>
-    public static async Task<OfflineSpm> JoinAsync(IControlArea ground, OfflinePorts ports, CancellationToken stop)
+    public static async Task<OfflineSpm> JoinAsync(IControlArea controlArea, OfflinePorts ports, CancellationToken stop)
     {
-        var patience = new OfflineRetry(ports, stop);
-        return new OfflineSpm(ground, ports, patience, await OfflineJoin.JoinAsync(ground, ports, patience, stop));
+        var retry = new OfflineRetry(ports, stop);
+        return new OfflineSpm(controlArea, ports, retry, await OfflineJoin.JoinAsync(controlArea, ports, retry, stop));
     }
 
     /// <summary>
@@ -47,7 +47,7 @@ sealed class OfflineSpm : IAsyncDisposable
                 throw NotAcquired(acquired);
             }
             fence = new PoolFence(version, margin => lease.MayWrite(version, margin), FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
-            if (ground.RefusesLateWrites && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
+            if (controlArea.RefusesLateWrites && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
             {
                 throw Refusal.Unavailable($"cannot take over the pool: {unguarded}. Try again.");
             }
@@ -60,7 +60,7 @@ sealed class OfflineSpm : IAsyncDisposable
                     minimum = not.EpochOnDisk; // R22: retry with a lease version above the epoch on disk.
                     break;
             }
-            await Membership.Guard.EndAsync(fence, ground.WhenControlWritesReturnedAsync);
+            await Membership.Guard.EndAsync(fence, controlArea.WhenControlWritesReturnedAsync);
             fence.Close("the epoch on disk is not below this one");
             await lease.ReleaseAsync();
         }
@@ -72,7 +72,7 @@ sealed class OfflineSpm : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         fence?.Close("the command has finished");
-        await ground.WhenAllWritesReturnedAsync();
+        await controlArea.WhenAllWritesReturnedAsync();
         if (fence is not null)
         {
             await Membership.Guard.EndAsync(fence, () => Task.CompletedTask);
@@ -84,7 +84,7 @@ sealed class OfflineSpm : IAsyncDisposable
         renewing.Cancel();
         await renewal;
         await Membership.LeaveAsync();
-        ground.Dispose();
+        controlArea.Dispose();
         renewing.Dispose();
     }
 
@@ -92,12 +92,12 @@ sealed class OfflineSpm : IAsyncDisposable
     async Task AwaitDeposedAsync(PoolFence under, bool wait, CancellationToken stop)
     {
         await Membership.Terms.AnnounceAsync(under);
-        var open = await ground.ReadOpenTermAsync();
+        var open = await controlArea.ReadOpenTermAsync();
         while (open is not null && await Membership.Terms.JudgeAsync(open, tags: []) == DeposedOwner.MayWrite)
         {
             await (wait ? Task.Delay(TimeSpan.FromSeconds(1), ports.BootClock, stop) : throw Refusal.Conflict(
                 $"the former SPM, {Name(open.Host, open.Generation)}, was deposed and may still write. If that host is dead, "
-                + $"--wait continues after at most {ground.Timing.FailoverBound.TotalSeconds:0} s."));
+                + $"--wait continues after at most {controlArea.Timing.FailoverBound.TotalSeconds:0} s."));
         }
     }
 
@@ -116,7 +116,7 @@ sealed class OfflineSpm : IAsyncDisposable
                 AcquireOutcome.Contended => 0,
                 _ => -1,
             };
-            if (other < 0 || !await patience.WaitAsync(other == 0 ? "other offline commands"
+            if (other < 0 || !await retry.WaitAsync(other == 0 ? "other offline commands"
                 : $"another offline command (host id {other})"))
             {
                 return outcome;

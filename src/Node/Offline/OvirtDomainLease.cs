@@ -31,7 +31,7 @@ sealed class OvirtDomainLease
         what = $"{domain.Path}: {what}";
         var watch = new HostWatch(domain, ports.BootClock);
         var held = await watch.HeldAsync();
-        var identity = Seat(domain, ports, held) ?? throw Refusal.Conflict(
+        var identity = ChooseHostId(domain, ports, held) ?? throw Refusal.Conflict(
             $"{what}: the host ids for offline commands ({OfflineHostIds.First} to {OfflineHostIds.Last}) are in use by other hosts or by "
                 + "another command on this host. Try again when it has finished.");
         // Ignore this command's own id: the same lease name and the lock of R7 prove that its previous holder is gone.
@@ -65,7 +65,7 @@ sealed class OvirtDomainLease
             foreach (var holder in await watch.HeldAsync())
             {
                 // Detect hosts that joined in the meantime. The sectors of those that were proven dead are unchanged.
-                if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsSameLife(holder)))
+                if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsUnchanged(holder)))
                 {
                     throw Refusal.Conflict($"{what}: {holder.Name} has joined in the meantime: oVirt uses this domain (R23). "
                         + "Put it into maintenance there first.");
@@ -116,7 +116,7 @@ sealed class OvirtDomainLease
     }
 
     /// <summary>Chooses and locks a host id (R7). An id left by a crashed command on this machine is preferred to a free one.</summary>
-    static HostIdentity? Seat(IOvirtLeases domain, OfflinePorts ports, IReadOnlyList<HostHolder> held)
+    static HostIdentity? ChooseHostId(IOvirtLeases domain, OfflinePorts ports, IReadOnlyList<HostHolder> held)
     {
         var names = held.ToDictionary(holder => holder.HostId, holder => holder.Lease?.Resource.ToString());
         return Enumerable.Range(OfflineHostIds.First, OfflineHostIds.Last - OfflineHostIds.First + 1)

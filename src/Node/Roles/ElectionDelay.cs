@@ -21,11 +21,11 @@ static class ElectionDelay
     /// </param>
     /// <param name="sick">This host has slow storage, or is isolated on the network (R32).</param>
     /// <returns>Null if this host must not compete.</returns>
-    public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences wishes, TimeSpan deference, int highestPreference, bool sick) =>
-        wishes.Maintenance ? null
+    public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences preferences, TimeSpan deference, int highestPreference, bool sick) =>
+        preferences.Maintenance ? null
         : notice is { Successor: var named } && notice.Epoch == version && named == self ? TimeSpan.Zero
         : sick ? SickWait
         : notice is { Stage: not HandOverStage.Taken } && notice.Epoch == version ? HeadStart
-        : wishes.Preference < highestPreference ? deference
+        : preferences.Preference < highestPreference ? deference
         : TimeSpan.Zero;
 }

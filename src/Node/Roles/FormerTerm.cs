@@ -14,15 +14,15 @@ static class FormerTerm
     /// <param name="before">The state of the lease before this host acquired it.</param>
     /// <param name="owner">The previous owner's display name.</param>
     /// <param name="silent">The time since its last observed renewal; null if unknown.</param>
-    /// <param name="heard">The last handover notice received.</param>
+    /// <param name="notice">The last handover notice received.</param>
     /// <returns>Null if no previous SPM is known.</returns>
-    public static PoolEvent? Describe(LeaderView? before, string owner, TimeSpan? silent, HandOverNotice? heard, bool isDeposed = false)
+    public static PoolEvent? Describe(LeaderView? before, string owner, TimeSpan? silent, HandOverNotice? notice, bool isDeposed = false)
     {
         if (before is not { IsReadable: true, OwnerId: > 0, LeaseVersion: > EpochOfCreation })
         {
             return null;
         }
-        var why = heard is { Why: { Length: > 0 } told } && heard.From == before.OwnerId && heard.Epoch == before.LeaseVersion ? $": {told}" : "";
+        var why = notice is { Why: { Length: > 0 } reason } && notice.From == before.OwnerId && notice.Epoch == before.LeaseVersion ? $": {reason}" : "";
         var how = before.IsFree ? $"released the role{why}"
             : isDeposed ? "was deposed because it had stopped renewing its host id"
             : silent is { } time ? string.Create(CultureInfo.InvariantCulture,

@@ -17,7 +17,7 @@ sealed class HostHealth(LeaseTiming timing, TimeProvider clock, ILeaseObserver? 
     public TimeSpan SlowAfter => timing.IoTimeout / 2 > TimeSpan.FromSeconds(1) ? timing.IoTimeout / 2 : TimeSpan.FromSeconds(1);
 
     /// <summary>Why this host should not be SPM; null if it is healthy.</summary>
-    public string? Illness
+    public string? Problem
     {
         get
         {

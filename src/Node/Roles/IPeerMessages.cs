@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>The messaging between hosts. It runs for the lifetime of the node.</summary>
-interface IPeerMessages : INetworkSight
+interface IPeerMessages : INetworkView
 {
     /// <summary>For the host id of each other live host, whether this host can reach it over the network.</summary>
     IReadOnlyDictionary<int, bool> Reaches { get; }

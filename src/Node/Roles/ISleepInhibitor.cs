@@ -10,11 +10,11 @@ interface ISleepInhibitor
 /// <summary>A connection that reports every suspend from the time it is opened. Calls must not overlap.</summary>
 interface ISleepManager : IDisposable
 {
-    /// <summary>Takes a lock that delays a suspend until <see cref="LetGo"/> is called.</summary>
+    /// <summary>Takes a lock that delays a suspend until <see cref="Release"/> is called.</summary>
     /// <exception cref="IOException">The service refused or did not respond.</exception>
     Task InhibitAsync(CancellationToken stop);
 
-    void LetGo();
+    void Release();
 
     /// <returns>True: the machine is about to sleep. False: it is awake again.</returns>
     /// <exception cref="IOException">The connection is gone.</exception>

@@ -11,38 +11,38 @@ namespace OvirtSpm.Node.Roles;
 sealed class Isolation
 {
     /// <summary>How long the isolation must last before the SPM steps down. Failure detection takes about 5 s more.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan StepDownDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>How long an isolated host keeps the role after no other host took it, before it tries to step down again.</summary>
-    public static readonly TimeSpan Kept = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(5);
 
     /// <summary>How long a preferred host waits after its isolation before it requests the role, in case the network fails again.</summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
     TimeSpan? since, last, keptUntil;
     ulong? givenAway;
-    NetworkSight? seen;
+    NetworkView? seen;
 
     /// <summary>
     /// This host reaches fewer than half of the others, and another host reaches more. It then defers to them in elections.
     /// </summary>
     public bool IsCutOff => since is not null;
 
-    /// <summary>A warning for the operator; null until the isolation has lasted for <see cref="Patience"/>.</summary>
+    /// <summary>A warning for the operator; null until the isolation has lasted for <see cref="StepDownDelay"/>.</summary>
     public string? Problem { get; private set; }
 
-    public void Look(TimeSpan now, NetworkSight? sight)
+    public void Update(TimeSpan now, NetworkView? view)
     {
-        var isCutOff = sight is { Others: >= 2 } && 2 * sight.Reached < sight.Others && sight.MostReachedElsewhere > sight.Reached;
-        (seen, since, last) = (sight, isCutOff ? since ?? now : null, isCutOff ? now : last);
-        keptUntil = IsWell(now) ? null : keptUntil;
-        Problem = now - since >= Patience
+        var isCutOff = view is { Others: >= 2 } && 2 * view.Reached < view.Others && view.MostReachedElsewhere > view.Reached;
+        (seen, since, last) = (view, isCutOff ? since ?? now : null, isCutOff ? now : last);
+        keptUntil = IsStable(now) ? null : keptUntil;
+        Problem = now - since >= StepDownDelay
             ? "this host reaches fewer than half of the other hosts over the network, and another host reaches more. Check this host's network cable, switch port, address and firewall. Until then the SPM role goes to another host if one takes it"
             : null;
     }
 
     /// <param name="epoch">The new epoch. If it directly follows the one that this host gave up, no other host took the role.</param>
-    public void BeginTerm(TimeSpan now, ulong epoch) => keptUntil = IsCutOff || epoch == givenAway + 1 ? now + Kept : null;
+    public void BeginTerm(TimeSpan now, ulong epoch) => keptUntil = IsCutOff || epoch == givenAway + 1 ? now + RetryDelay : null;
 
     /// <returns>Why the SPM should step down; null if it should not.</returns>
     public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil ? null
@@ -54,5 +54,5 @@ sealed class Isolation
     public bool IsUntaken(ulong version) => version == givenAway;
 
     /// <summary>True if this host has not been isolated within <see cref="Recovery"/>.</summary>
-    public bool IsWell(TimeSpan now) => !(now - last < Recovery);
+    public bool IsStable(TimeSpan now) => !(now - last < Recovery);
 }

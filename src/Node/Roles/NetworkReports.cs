@@ -7,16 +7,16 @@ namespace OvirtSpm.Node.Roles;
 sealed class NetworkReports
 {
     readonly Dictionary<int, Report> heard = [];
-    (int Reached, TimeSpan At)? said;
+    (int Reached, TimeSpan At)? published;
 
     /// <summary>The minimum interval for publishing a higher count in a healthy network, where no host is waiting for it.</summary>
-    static readonly TimeSpan NoHurry = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan HealthyInterval = TimeSpan.FromSeconds(10);
 
     /// <param name="isWhole">This host reaches all others, and gossip reports no unreachable member.</param>
-    public bool IsDue(TimeSpan now, int reached, bool isWhole) => said is not { } last || reached < last.Reached
-        || (isWhole ? reached != last.Reached && now - last.At >= NoHurry : now - last.At >= NetworkSight.SaidEvery);
+    public bool IsDue(TimeSpan now, int reached, bool isWhole) => published is not { } last || reached < last.Reached
+        || (isWhole ? reached != last.Reached && now - last.At >= HealthyInterval : now - last.At >= NetworkView.PublishEvery);
 
-    public void Said(TimeSpan now, int reached) => said = (reached, now);
+    public void Published(TimeSpan now, int reached) => published = (reached, now);
 
     /// <param name="sequence">The sequence number of that host's member record.</param>
     public void Read(TimeSpan now, int host, ulong sequence, int reaches)

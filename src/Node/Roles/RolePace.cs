@@ -10,10 +10,10 @@ sealed record RolePace(TimeSpan IoTimeout)
     /// <summary>
     /// How often a follower polls the lease. It bounds how long a released lease goes unnoticed without a handover notice.
     /// </summary>
-    public TimeSpan Look { get; } = Clamp(IoTimeout / 5, TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2));
+    public TimeSpan Poll { get; } = Clamp(IoTimeout / 5, TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(2));
 
     /// <summary>The longest poll interval during an open term, whose SPM renews every second.</summary>
-    public static readonly TimeSpan OpenLook = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan OpenPoll = TimeSpan.FromSeconds(1);
 
     /// <summary>The delay before the next poll after an election that other hosts may have contested.</summary>
     public static readonly TimeSpan AfterRace = TimeSpan.FromMilliseconds(200);
@@ -25,7 +25,7 @@ sealed record RolePace(TimeSpan IoTimeout)
     public TimeSpan Requests { get; } = Clamp(IoTimeout / 10, TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(1));
 
     /// <summary>Two poll intervals, after which a host with a higher preference has also seen the lease.</summary>
-    public TimeSpan Deference => 2 * Look;
+    public TimeSpan Deference => 2 * Poll;
 
     static TimeSpan Clamp(TimeSpan time, TimeSpan least, TimeSpan most) => time < least ? least : time > most ? most : time;
 }

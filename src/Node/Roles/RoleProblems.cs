@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Roles;
 sealed class RoleProblems(TimeProvider clock, ILogger log)
 {
     /// <summary>How long a one-time failure is shown. By then, the operation has been retried or another host has done it.</summary>
-    static readonly TimeSpan Lasts = TimeSpan.FromMinutes(1);
+    static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
 
     readonly Lock gate = new();
     readonly Dictionary<RoleProblem, (string Text, TimeSpan Until)> known = [];
@@ -28,7 +28,7 @@ sealed class RoleProblems(TimeProvider clock, ILogger log)
     public void Set(RoleProblem kind, string? problem) => Put(kind, problem, TimeSpan.MaxValue);
 
     /// <summary>Records a one-time failure, which expires by itself.</summary>
-    public void Note(RoleProblem kind, string problem) => Put(kind, problem, Now + Lasts);
+    public void Note(RoleProblem kind, string problem) => Put(kind, problem, Now + Lifetime);
 
     /// <summary>Clears all warnings. Called when this host becomes SPM.</summary>
     public void Clear()

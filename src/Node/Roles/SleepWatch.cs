@@ -62,17 +62,17 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
             {
                 // Ignore the resume from a suspend that began before the lock was taken.
             }
-            log.Say("this machine is about to sleep; this node gives up the SPM role first");
+            log.Info("this machine is about to sleep; this node gives up the SPM role first");
             var ended = gate.CloseAsync();
             // This wait is not cancelled when the node stops, because the term must still end first.
             await Task.WhenAny(ended, Pause.ForAsync(TermLimit, clock, CancellationToken.None));
-            log.Tell(ended.IsCompleted ? LogLevel.Information : LogLevel.Warning, ended.IsCompleted ? "not SPM: this machine may sleep"
+            log.Write(ended.IsCompleted ? LogLevel.Information : LogLevel.Warning, ended.IsCompleted ? "not SPM: this machine may sleep"
                 : $"the term has not ended within {TermLimit.TotalSeconds:0} s; this machine sleeps anyway, "
                     + "and this process is killed if it wakes after its deadline");
-            manager.LetGo();
+            manager.Release();
             await AwakeAsync(manager, stop);
             gate.Open();
-            log.Say("this machine is awake");
+            log.Info("this machine is awake");
         }
     }
 

@@ -39,17 +39,17 @@ sealed partial class SpmRole
     }
 
     /// <summary>Handles a peer's handover notice.</summary>
-    public async Task<HandOverNoticeReply> HearAsync(HandOverNotice notice)
+    public async Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice)
     {
         if (notice.Stage == HandOverStage.Prepare && notice.Successor == membership.Identity.HostId)
         {
             var unfit = Role != RoleName.Following ? $"it is {Role.ToString().ToLowerInvariant()}"
                 : !membership.IsValid ? "it does not hold its host id"
-                : membership.Wishes.Maintenance ? "it is in maintenance"
+                : membership.Preferences.Maintenance ? "it is in maintenance"
                 : Sleep.IsClosed ? "its machine is going to sleep"
-                : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} has no spm host record"
+                : membership.ForeignHosts() is [var stranger, ..] ? $"host id {stranger} has no spm host record"
                 : isolation.IsCutOff ? "it reaches fewer than half of the other hosts over the network"
-                : health?.Illness;
+                : health?.Problem;
             if (unfit is not null)
             {
                 return new HandOverNoticeReply(false, unfit);
@@ -59,7 +59,7 @@ sealed partial class SpmRole
                 return new HandOverNoticeReply(false, problem);
             }
         }
-        heard = notice;
+        lastNotice = notice;
         if (notice.Stage != HandOverStage.Prepare)
         {
             poked.TrySetResult();
@@ -74,7 +74,7 @@ sealed partial class SpmRole
         if (succession is not null && await succession.PrepareAsync(wanted.To, epoch, refusals, wanted.Why) is { } successor)
         {
             // Make this host's own election loop defer to the successor, too.
-            heard = new HandOverNotice(HandOverStage.Prepare, membership.Identity.HostId, epoch, successor.Host);
+            lastNotice = new HandOverNotice(HandOverStage.Prepare, membership.Identity.HostId, epoch, successor.Host);
             return new Departure(wanted, successor);
         }
         var why = refusals.Count > 0 ? string.Join("; ", refusals)
@@ -95,8 +95,8 @@ sealed partial class SpmRole
         {
             return;
         }
-        var telling = released ? succession!.ReleasedAsync(successor, epoch, wanted.Why) : Task.CompletedTask;
-        if (released && health?.Illness is not null)
+        var notifying = released ? succession!.ReleasedAsync(successor, epoch, wanted.Why) : Task.CompletedTask;
+        if (released && health?.Problem is not null)
         {
             health.SteppedDown();
         }
@@ -106,7 +106,7 @@ sealed partial class SpmRole
         if (ends)
         {
             // Wait only in this case. A busy successor replies late, which would delay the next poll and the requests that wait for it.
-            await telling;
+            await notifying;
         }
     }
 
@@ -119,20 +119,20 @@ sealed partial class SpmRole
         {
             followed = (seen.OwnerId, seen.LeaseVersion, Now);
         }
-        var wishes = membership.Wishes;
-        bool WantsRole() => wishes.Preference != 0 && !wishes.Maintenance && !Sleep.IsClosed;
-        bool IsFit() => health?.Illness is null && isolation.IsWell(Now);
+        var preferences = membership.Preferences;
+        bool WantsRole() => preferences.Preference != 0 && !preferences.Maintenance && !Sleep.IsClosed;
+        bool IsFit() => health?.Problem is null && isolation.IsStable(Now);
         bool IsTooSoon() => Now - followed.Since < RestInterval || Now - askedAt < AskInterval;
         bool IsSpmAlive() => membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Live };
         if (succession is null || !WantsRole() || seen.IsFree || !seen.IsReadable || !IsFit() || IsTooSoon() || !IsSpmAlive()
             || membership.RecordOf(seen.OwnerId, seen.Generation) is not { Url.Length: > 0 } owner
-            || owner.Preference >= wishes.Preference)
+            || owner.Preference >= preferences.Preference)
         {
             return;
         }
         askedAt = Now;
         // Do not await the reply: this loop must keep running to acquire the lease when the SPM releases it.
-        _ = AskAsync(owner, $"'{membership.Identity.Name}' is preferred ({wishes.Preference} to {owner.Preference})");
+        _ = AskAsync(owner, $"'{membership.Identity.Name}' is preferred ({preferences.Preference} to {owner.Preference})");
     }
 
     async Task AskAsync(HostRecord owner, string why)

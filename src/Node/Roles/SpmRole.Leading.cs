@@ -11,7 +11,7 @@ sealed partial class SpmRole
     /// R26: half of the time before a suspend is spent on finding a successor. After that, the lease is released without one.
     /// </summary>
     /// <remarks>A released lease can be acquired immediately; an abandoned one only after its owner is proven dead.</remarks>
-    static readonly TimeSpan SleepPatience = SleepWatch.TermLimit / 2;
+    static readonly TimeSpan SleepTimeout = SleepWatch.TermLimit / 2;
 
     HandOverOrder? order;
     bool steppedDown;
@@ -20,7 +20,7 @@ sealed partial class SpmRole
     bool isOutdated;
 
     /// <summary>R25: the time before the deadline that is reserved for ending the term cleanly.</summary>
-    TimeSpan Margin => membership.Ground.Timing.IoTimeout / 2;
+    TimeSpan Margin => membership.ControlArea.Timing.IoTimeout / 2;
 
     /// <summary>The time until the term ends without a renewal, plus 1 ms so that a timer fires after that point.</summary>
     TimeSpan TermLeft => TimeSpan.FromMilliseconds(1) + (membership.Keeper?.Deadline.Margin is { } left && left > Margin ? left - Margin : TimeSpan.Zero);
@@ -59,7 +59,7 @@ sealed partial class SpmRole
             switch (await beginning)
             {
                 case TermStart.EpochNotAbove not:
-                    log.Say($"epoch {not.EpochOnDisk} is on disk, and lease version {version} is not above it: acquiring a higher one");
+                    log.Info($"epoch {not.EpochOnDisk} is on disk, and lease version {version} is not above it: acquiring a higher one");
                     return (not.EpochOnDisk, false);
                 case TermStart.Failed failed:
                     problems.Note(RoleProblem.Takeover,
@@ -76,7 +76,7 @@ sealed partial class SpmRole
         {
             fence.Close("the term ended");
             // R8: release the lease only after every write issued under it has completed.
-            await Task.WhenAny(membership.Guard.EndAsync(fence, membership.Ground.WhenControlWritesReturnedAsync), lost);
+            await Task.WhenAny(membership.Guard.EndAsync(fence, membership.ControlArea.WhenControlWritesReturnedAsync), lost);
             var released = !lost.IsCompleted && await ReleaseAsync(lease);
             if (leaving is not null)
             {
@@ -91,9 +91,9 @@ sealed partial class SpmRole
         var epoch = begun.Fence.Epoch;
         term = begun;
         Role = RoleName.Leading;
-        TellLook();
+        SignalPoll();
         pool.Begun();
-        log.Say($"{(begun.Fence.Deposed is null ? "" : "interim ")}SPM with epoch {epoch}"
+        log.Info($"{(begun.Fence.Deposed is null ? "" : "interim ")}SPM with epoch {epoch}"
             + $"{(begun.Seqno is { } seqno ? $", seqno {seqno}" : "")}");
         NoteTerm(epoch, begun.Fence.Deposed is not null);
         problems.Clear();
@@ -108,7 +108,7 @@ sealed partial class SpmRole
         _ = RecoverAsync(begun, ending.Token);
         var outdated = begun.OutdatedAsync(ending.Token);
         var reasons = new StepDownReasons(Now, pace.Requests);
-        var look = Task.CompletedTask;
+        var poll = Task.CompletedTask;
         Departure? leaving = null;
         try
         {
@@ -122,7 +122,7 @@ sealed partial class SpmRole
                     leaving = await PrepareAsync(new HandOverOrder(null, why), begun, writing, lost) ?? new Departure(null, null);
                     break;
                 }
-                if ((Interlocked.Exchange(ref order, null) ?? reasons.Next(Now, leader, epoch, membership.Wishes, health?.Illness)) is { } wanted)
+                if ((Interlocked.Exchange(ref order, null) ?? reasons.Next(Now, leader, epoch, membership.Preferences, health?.Problem)) is { } wanted)
                 {
                     leaving = await PrepareAsync(wanted, begun, writing, lost);
                     continue;
@@ -132,17 +132,17 @@ sealed partial class SpmRole
                     (leaving, isOutdated) = (new Departure(new HandOverOrder(null, reason), null), true);
                     break;
                 }
-                LookAround();
+                CheckNetwork();
                 // R23: keep the role while another program holds a host id, because no host could acquire it again, including this one.
-                if (isolation.WhyStepDown(Now) is { } cutOff && membership.Strangers().Count == 0)
+                if (isolation.WhyStepDown(Now) is { } cutOff && membership.ForeignHosts().Count == 0)
                 {
                     isolation.GiveAway(epoch);
                     leaving = new Departure(new HandOverOrder(null, cutOff), null);
                     break;
                 }
-                if (look.IsCompleted && reasons.LookIsDue(Now))
+                if (poll.IsCompleted && reasons.IsPollDue(Now))
                 {
-                    look = LookAsLeaderAsync(lease, begun);
+                    poll = PollAsLeaderAsync(lease, begun);
                 }
                 await PauseAsync(writing, lost, stop);
             }
@@ -166,17 +166,17 @@ sealed partial class SpmRole
             ending.Cancel();
             begun.StopAccepting();
             await Task.WhenAny(writing, lost);
-            log.Tell(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning, $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
+            log.Write(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning, $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
             NoteSteppingDown(epoch, begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over");
             // Wait for a poll in flight, whose stale result could be mistaken for the state after the release.
-            await look;
+            await poll;
             await outdated;
         }
     }
 
-    async Task LookAsLeaderAsync(ResourceLease lease, ITerm begun)
+    async Task PollAsLeaderAsync(ResourceLease lease, ITerm begun)
     {
-        var seen = await LookAsync(lease);
+        var seen = await PollAsync(lease);
         if (seen.IsReadable && seen.LeaseVersion > begun.Fence.Epoch)
         {
             // R34: the metadata writer would notice this too, but it may be stuck in a write.
@@ -193,8 +193,8 @@ sealed partial class SpmRole
         {
             var host = membership.Keeper?.Hosts.Find(seen.OwnerId);
             var silent = host is { } known && known.Generation == seen.Generation ? Now - known.Since : (TimeSpan?)null;
-            var owner = KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name);
-            if (FormerTerm.Describe(seen, owner, silent, heard, isInterim) is { } before)
+            var owner = KnownHost.Label(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name);
+            if (FormerTerm.Describe(seen, owner, silent, lastNotice, isInterim) is { } before)
             {
                 History.Note(before);
             }
@@ -234,12 +234,12 @@ sealed partial class SpmRole
         TimeSpan? sleepsSince = null;
         while (!preparing.IsCompleted && !writing.IsCompleted && !lost.IsCompleted && begun.Fence.MayWrite())
         {
-            if (Sleep.IsClosed && Now - (sleepsSince ??= Now) > SleepPatience)
+            if (Sleep.IsClosed && Now - (sleepsSince ??= Now) > SleepTimeout)
             {
                 wanted.End(new HandOverEnd.Stayed("this machine is going to sleep"));
                 return null;
             }
-            await Task.WhenAny(preparing, writing, lost, Pause.ForAsync(Least(NextWatch, SleepPatience / 4), clock, CancellationToken.None));
+            await Task.WhenAny(preparing, writing, lost, Pause.ForAsync(Least(NextWatch, SleepTimeout / 4), clock, CancellationToken.None));
         }
         if (preparing.IsCompleted)
         {
@@ -260,7 +260,7 @@ sealed partial class SpmRole
             await Pause.ForAsync(TermLeft, clock, CancellationToken.None);
         }
         fence.Close("the deadline of the host id passed");
-        await membership.Guard.DisarmAsync(fence, membership.Ground.WhenControlWritesReturnedAsync);
+        await membership.Guard.DisarmAsync(fence, membership.ControlArea.WhenControlWritesReturnedAsync);
     }
 
     async Task PauseAsync(Task writing, Task<LeaseLost> lost, CancellationToken stop)

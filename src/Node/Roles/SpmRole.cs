@@ -14,7 +14,7 @@ sealed partial class SpmRole(
     ITakeover pool, Membership membership, TimeProvider clock, ILogger log,
     Succession? succession = null, HostHealth? health = null)
 {
-    readonly RolePace pace = new(membership.Ground.Timing.IoTimeout);
+    readonly RolePace pace = new(membership.ControlArea.Timing.IoTimeout);
     readonly RoleProblems problems = new(clock, log);
     readonly Isolation isolation = new();
     readonly SpmWatch watch = new(membership, clock);
@@ -24,9 +24,9 @@ sealed partial class SpmRole(
     volatile ITerm? term;
     volatile LeaderView? leader;
     LeaderView? former;
-    volatile HandOverNotice? heard;
+    volatile HandOverNotice? lastNotice;
     volatile TaskCompletionSource poked = Signal();
-    volatile TaskCompletionSource looked = Signal();
+    volatile TaskCompletionSource polled = Signal();
     volatile TaskCompletionSource replaced = new();
     ulong lastVersion;
 
@@ -39,7 +39,7 @@ sealed partial class SpmRole(
     public LeaderView? Leader => leader;
 
     /// <summary>Completes after the next poll, or when this host starts serving.</summary>
-    public Task NextLook => looked.Task;
+    public Task NextPoll => polled.Task;
 
     /// <summary>Completes when a poll shows a new lease version.</summary>
     public Task NextLeader => replaced.Task;
@@ -57,7 +57,7 @@ sealed partial class SpmRole(
     public IPoolHistory History { get; init; } = NoHistory.Instance;
 
     /// <summary>R32: network reachability; null if it is not monitored.</summary>
-    public INetworkSight? Network { get; init; }
+    public INetworkView? Network { get; init; }
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
@@ -72,11 +72,11 @@ sealed partial class SpmRole(
         {
             Role = RoleName.Following;
             var askedAt = Now;
-            var seen = await LookAsync(lease);
-            var condition = await watch.LookAsync(seen, askedAt);
+            var seen = await PollAsync(lease);
+            var condition = await watch.PollAsync(seen, askedAt);
             await RefreshRecordsAsync(seen, watch.IsOpen);
             problems.Set(RoleProblem.Silence, Silence(seen));
-            LookAround();
+            CheckNetwork();
             if (lease.OwesResignation)
             {
                 await ReleaseAsync(lease);
@@ -88,7 +88,7 @@ sealed partial class SpmRole(
                     await ReleaseUnservedAsync(lease);
                 }
                 AskForRole(seen);
-                await PauseAsync(watch.IsOpen ? Least(pace.Look, RolePace.OpenLook) : pace.Look, lost, stop);
+                await PauseAsync(watch.IsOpen ? Least(pace.Poll, RolePace.OpenPoll) : pace.Poll, lost, stop);
                 continue;
             }
             var failed = false;
@@ -104,10 +104,10 @@ sealed partial class SpmRole(
             if (failed)
             {
                 // Back off after a failed takeover, so that a host that can serve the pool gets a chance to acquire the lease.
-                await Task.WhenAny(lost, Pause.ForAsync(membership.Ground.Timing.IoTimeout, clock, stop));
+                await Task.WhenAny(lost, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, stop));
             }
             // A host that has lost a ballot must find out the winner quickly, so it polls sooner.
-            await PauseAsync(isOutdated ? TimeSpan.Zero : condition == SpmCondition.Stays ? pace.Look : RolePace.AfterRace, lost, stop);
+            await PauseAsync(isOutdated ? TimeSpan.Zero : condition == SpmCondition.Stays ? pace.Poll : RolePace.AfterRace, lost, stop);
             isOutdated = false;
         }
         Role = RoleName.Joining;
@@ -134,7 +134,7 @@ sealed partial class SpmRole(
         {
             case AcquireOutcome.Acquired acquired:
                 couldSince = null;
-                await LookAsync(lease);
+                await PollAsync(lease);
                 return await LeadAsync(acquired.LeaseVersion, lease, lost, stop);
             case AcquireOutcome.OwnedByLiveHost or AcquireOutcome.OwnerMayLive:
                 break;
@@ -145,7 +145,7 @@ sealed partial class SpmRole(
         return (minimumVersion, false);
     }
 
-    async Task<LeaderView> LookAsync(ResourceLease lease)
+    async Task<LeaderView> PollAsync(ResourceLease lease)
     {
         var seen = await lease.PeekAsync();
         leader = seen;
@@ -154,20 +154,20 @@ sealed partial class SpmRole(
             lastVersion = seen.LeaseVersion;
             Interlocked.Exchange(ref replaced, new()).TrySetResult();
         }
-        TellLook();
+        SignalPoll();
         return seen;
     }
 
-    void TellLook()
+    void SignalPoll()
     {
-        var now = looked;
-        looked = Signal();
+        var now = polled;
+        polled = Signal();
         now.TrySetResult();
     }
 
-    void LookAround()
+    void CheckNetwork()
     {
-        isolation.Look(Now, Network?.Now);
+        isolation.Update(Now, Network?.Now);
         problems.Set(RoleProblem.Network, isolation.Problem);
     }
 
@@ -202,8 +202,8 @@ sealed partial class SpmRole(
     /// Warns of an SPM that has stopped renewing. It renews every 2 T + 0.5 s, and this host may notice that one interval later.
     /// </summary>
     string? Silence(LeaderView seen) => IsHeldByOther(seen) && IsRenewalOverdue(seen)
-        ? $"the SPM, {KnownHost.Call(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
-            + $"another host takes over once it is proven dead, at most {membership.Ground.Timing.FailoverBound.TotalSeconds:0.#} s after "
+        ? $"the SPM, {KnownHost.Label(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
+            + $"another host takes over once it is proven dead, at most {membership.ControlArea.Timing.FailoverBound.TotalSeconds:0.#} s after "
             + "its last renewal"
         : null;
 
@@ -211,7 +211,7 @@ sealed partial class SpmRole(
 
     bool IsRenewalOverdue(LeaderView seen) =>
         membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner && owner.State != HostState.Free && owner.Generation == seen.Generation
-        && Now - owner.Since > 2 * membership.Ground.Timing.RenewalInterval + TimeSpan.FromSeconds(2);
+        && Now - owner.Since > 2 * membership.ControlArea.Timing.RenewalInterval + TimeSpan.FromSeconds(2);
 
     bool ShouldCampaign(LeaderView seen, SpmCondition condition)
     {
@@ -224,11 +224,11 @@ sealed partial class SpmRole(
         {
             couldSince = (seen.LeaseVersion, Now);
         }
-        var wishes = isolation.IsUntaken(seen.LeaseVersion) ? membership.Wishes with { Maintenance = false } : membership.Wishes;
+        var preferences = isolation.IsUntaken(seen.LeaseVersion) ? membership.Preferences with { Maintenance = false } : membership.Preferences;
         var best = succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId);
         var wait = ElectionDelay.Wait(
-            membership.Identity.HostId, seen.LeaseVersion, heard, wishes, pace.Deference,
-            best?.Preference ?? 0, health?.Illness is not null || isolation.IsCutOff);
+            membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, pace.Deference,
+            best?.Preference ?? 0, health?.Problem is not null || isolation.IsCutOff);
         return wait is { } time && Now - couldSince.Value.At >= time;
     }
 
@@ -236,7 +236,7 @@ sealed partial class SpmRole(
     {
         // R23: a foreign SPM, such as VDSM, may be active, and it ignores epochs.
         WhyNotElected = !seen.IsReadable ? $"the SPM lease cannot be read: {seen.IoError ?? seen.Error.Explain()}"
-            : membership.Strangers() is [var stranger, ..] ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
+            : membership.ForeignHosts() is [var stranger, ..] ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
                 + "or another program)"
             : null;
         problems.Set(RoleProblem.Campaign, WhyNotElected is null ? null : $"not campaigning: {WhyNotElected}");
@@ -251,7 +251,7 @@ sealed partial class SpmRole(
         // The host table is updated only by this host's renewals, so it can lag by 2 T + 0.5 s. Campaign as soon as the owner may be dead:
         // the acquisition reads the owner's sector itself, and never takes the lease from a live host.
         return membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner
-            && (owner.State is HostState.Dead || Now - owner.Since > membership.Ground.Timing.HostDead);
+            && (owner.State is HostState.Dead || Now - owner.Since > membership.ControlArea.Timing.HostDead);
     }
 
     async Task PauseAsync(TimeSpan pause, Task<LeaseLost> lost, CancellationToken stop)
@@ -264,9 +264,9 @@ sealed partial class SpmRole(
         }
     }
 
-    async Task<bool> ReleaseAsync(ResourceLease lease) => IsGivenBack(await lease.ReleaseAsync());
+    async Task<bool> ReleaseAsync(ResourceLease lease) => IsReleased(await lease.ReleaseAsync());
 
-    bool IsGivenBack(ReleaseOutcome outcome)
+    bool IsReleased(ReleaseOutcome outcome)
     {
         if (outcome is not (ReleaseOutcome.Released or ReleaseOutcome.NotHeld) and var kept)
         {
@@ -288,7 +288,7 @@ sealed partial class SpmRole(
         {
             released = await lease.ReleaseAsync();
         }
-        IsGivenBack(released);
+        IsReleased(released);
     }
 
     static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -24,12 +24,12 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
     public bool IsOpen { get; private set; }
 
     /// <param name="askedAt">The time just before the lease was read.</param>
-    public async Task<SpmCondition> LookAsync(LeaderView seen, TimeSpan askedAt)
+    public async Task<SpmCondition> PollAsync(LeaderView seen, TimeSpan askedAt)
     {
         IsOpen &= seen is { IsFree: false } && seen.LeaseVersion == term?.Epoch;
         var isOthers = seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId;
         var owner = isOthers ? await membership.Keeper!.PeekAsync(seen.OwnerId) : null;
-        var silence = suspicion.Look(owner is null ? null : (seen.LeaseVersion, owner.Timestamp), askedAt, clock.GetElapsedTime(0));
+        var silence = suspicion.Observe(owner is null ? null : (seen.LeaseVersion, owner.Timestamp), askedAt, clock.GetElapsedTime(0));
         if (owner is null || owner.Timestamp == 0 || owner.OwnerGeneration != seen.Generation)
         {
             return owner is null ? SpmCondition.Stays : SpmCondition.HasLeft;
@@ -37,12 +37,12 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
         try
         {
             // An open SPM renews every second, so read the term sector only shortly after a renewal. That saves reads in a closed term.
-            if (!IsOpen && silence < TimeSpan.FromSeconds(TermRecord.LeastPatience))
+            if (!IsOpen && silence < TimeSpan.FromSeconds(TermRecord.MinTimeoutSeconds))
             {
                 term = (await membership.Terms.ReadAsync()).Record;
                 IsOpen = term is { IsOpen: true } && term.Epoch == seen.LeaseVersion;
             }
-            return IsOpen && silence >= TimeSpan.FromSeconds(term!.PatienceSeconds)
+            return IsOpen && silence >= TimeSpan.FromSeconds(term!.TimeoutSeconds)
                 && await membership.Terms.FindObstacleAsync(seen.OwnerId, afresh: true) is null
                 ? SpmCondition.Suspected : SpmCondition.Stays;
         }

@@ -4,35 +4,35 @@ namespace OvirtSpm.Node.Roles;
 
 /// <summary>Decides when an SPM should step down without a handover request. Each term has its own instance.</summary>
 /// <remarks>
-/// A failed handover is retried after <see cref="Again"/>, in case a host has become ready. Until then the SPM keeps serving, because a
+/// A failed handover is retried after <see cref="RetryInterval"/>, in case a host has become ready. Until then the SPM keeps serving, because a
 /// slow SPM is better than none.
 /// </remarks>
-/// <param name="lookInterval">How often the SPM checks its lease for a request record.</param>
-sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan lookInterval)
+/// <param name="pollInterval">How often the SPM checks its lease for a request record.</param>
+sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan pollInterval)
 {
-    public static readonly TimeSpan Again = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    TimeSpan lookedAt = termBeganAt;
+    TimeSpan polledAt = termBeganAt;
     TimeSpan? triedAt;
 
-    public bool LookIsDue(TimeSpan now)
+    public bool IsPollDue(TimeSpan now)
     {
-        if (now - lookedAt < lookInterval)
+        if (now - polledAt < pollInterval)
         {
             return false;
         }
-        lookedAt = now;
+        polledAt = now;
         return true;
     }
 
-    public HandOverOrder? Next(TimeSpan now, LeaderView? seen, ulong epoch, HostPreferences wishes, string? illness)
+    public HandOverOrder? Next(TimeSpan now, LeaderView? seen, ulong epoch, HostPreferences preferences, string? healthProblem)
     {
         // A sanlock request record names a version above the current one, so the next acquisition makes it obsolete.
         var why = seen?.Request is { Mode: not 0 } request && seen.LeaseVersion == epoch && request.LeaseVersion > epoch
                 ? "the lease was requested through a request record"
-            : wishes.Maintenance ? "this host is in maintenance"
-            : illness;
-        if (why is null || now - triedAt < Again)
+            : preferences.Maintenance ? "this host is in maintenance"
+            : healthProblem;
+        if (why is null || now - triedAt < RetryInterval)
         {
             return null;
         }

@@ -25,10 +25,10 @@ sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider 
         foreach (var candidate in Candidates().Where(record => to is null || record.Host == to))
         {
             var notice = new HandOverNotice(HandOverStage.Prepare, Self, epoch, candidate.Host, why);
-            var reply = await TellAsync(candidate, notice);
+            var reply = await NotifyAsync(candidate, notice);
             if (reply.Ready)
             {
-                await Task.WhenAll(Peers().Where(peer => peer.Host != candidate.Host).Select(peer => TellAsync(peer, notice)));
+                await Task.WhenAll(Peers().Where(peer => peer.Host != candidate.Host).Select(peer => NotifyAsync(peer, notice)));
                 return candidate;
             }
             refusals.Add($"'{candidate.Name}' is not ready: {reply.Why}");
@@ -37,11 +37,11 @@ sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider 
     }
 
     public Task ReleasedAsync(HostRecord successor, ulong epoch, string? why = null) =>
-        TellAsync(successor, new HandOverNotice(HandOverStage.Released, Self, epoch, successor.Host, why));
+        NotifyAsync(successor, new HandOverNotice(HandOverStage.Released, Self, epoch, successor.Host, why));
 
     /// <summary>Announces this host as SPM, so that the others route to it without waiting for their next poll.</summary>
     public Task TakenAsync(ulong epoch) =>
-        Task.WhenAll(Peers().Select(peer => TellAsync(peer, new HandOverNotice(HandOverStage.Taken, Self, epoch, Self))));
+        Task.WhenAll(Peers().Select(peer => NotifyAsync(peer, new HandOverNotice(HandOverStage.Taken, Self, epoch, Self))));
 
     /// <summary>Requests that the SPM hand its role to this host.</summary>
     /// <exception cref="Refusal">The SPM refused or did not respond.</exception>
@@ -52,11 +52,11 @@ sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider 
         .Where(host => host.Id != Self && host.State is (HostState.Live or HostState.Unknown)).OrderBy(host => host.State != HostState.Live)
         .Select(host => membership.RecordOf(host.Id, host.Generation)).OfType<HostRecord>().Where(record => record.Url.Length > 0);
 
-    async Task<HandOverNoticeReply> TellAsync(HostRecord peer, HandOverNotice notice)
+    async Task<HandOverNoticeReply> NotifyAsync(HostRecord peer, HandOverNotice notice)
     {
         try
         {
-            return await peers.TellAsync(peer.Url, notice).WaitAsync(AnswerLimit, clock);
+            return await peers.NotifyAsync(peer.Url, notice).WaitAsync(AnswerLimit, clock);
         }
         catch (Refusal refusal)
         {

@@ -9,7 +9,7 @@ namespace OvirtSpm.Node.Setup;
 /// <summary>Determines the address at which other hosts can reach this one.</summary>
 static class OwnAddress
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the address of the default route's interface, or else the host's only address.</summary>
     /// <exception cref="Refusal">The host has no address, or several to choose from.</exception>
@@ -34,7 +34,7 @@ static class OwnAddress
     {
         var there = new Uri(url);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(ConnectTimeout);
         try
         {
             await socket.ConnectAsync(there.DnsSafeHost, there.Port, limit.Token);
@@ -45,7 +45,7 @@ static class OwnAddress
         {
             throw Refusal.Unavailable(
                 $"this host cannot reach {host} at {there.Authority}: "
-                + $"{(silent is SocketException failed ? failed.Message : $"no response within {Patience.TotalSeconds:0} s")}. "
+                + $"{(silent is SocketException failed ? failed.Message : $"no response within {ConnectTimeout.TotalSeconds:0} s")}. "
                 + (NodeAddress.IsForOwnHostOnly(url) ? NodeAddress.Advice("that node", url)
                     : "Check the network between the two, and open TCP ports 7400 and 8400 in their firewalls"));
         }

@@ -30,7 +30,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         done
         """;
 
-    static readonly TimeSpan LeftBehindLook = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan HeirPollInterval = TimeSpan.FromMilliseconds(100);
     readonly TaskCompletionSource<int> exited = new(TaskCreationOptions.RunContinuationsAsynchronously);
     readonly ManualResetEventSlim done;
     readonly KillTimer timer;
@@ -107,7 +107,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         KillStrays(mark);
     }
 
-    public void EndUnlessPutOff(TimeSpan at) => timer.Arm(at);
+    public void ArmKillTimer(TimeSpan at) => timer.Arm(at);
 
     /// <summary>Kills the command if it may still be running, because nothing supervises it afterwards.</summary>
     public void Dispose()
@@ -135,7 +135,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
             var code = command.ExitCode;
             while (hasHeirs())
             {
-                await Task.Delay(LeftBehindLook);
+                await Task.Delay(HeirPollInterval);
             }
             exited.SetResult(code);
         }

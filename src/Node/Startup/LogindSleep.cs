@@ -92,11 +92,11 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
                     CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
                 throw;
             }
-            LetGo();
+            Release();
             held = await call;
         }
 
-        public void LetGo()
+        public void Release()
         {
             held?.Dispose();
             held = null;
@@ -111,7 +111,7 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
 
         public void Dispose()
         {
-            LetGo();
+            Release();
             connection.Dispose();
         }
 

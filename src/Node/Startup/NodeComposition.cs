@@ -21,40 +21,40 @@ static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
     public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<BackgroundLoop> Background) CreateNode(
-        NodeServices services, IControlArea ground, Func<NodeParts, KindParts> kind)
+        NodeServices services, IControlArea controlArea, Func<NodeParts, KindParts> kind)
     {
         var (options, address, metrics, page, log) =
             (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
         var identity = new HostIdentity(
             options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
-        var health = new HostHealth(ground.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
-        var (watchdogKind, watchdog) = Watchdog(options, ground, log);
-        var enforcer = new DeadlineEnforcer(watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, ground.Timing.Expiry, health);
-        var membership = new Membership(ground, identity, ground.Timing, ThisHost.BootClock, ThisHost.Choice, guard: enforcer);
-        var sockets = SocketPlace.Of(options, ground.Uuid);
+        var health = new HostHealth(controlArea.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
+        var (watchdogKind, watchdog) = Watchdog(options, controlArea, log);
+        var enforcer = new DeadlineEnforcer(watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, controlArea.Timing.Expiry, health);
+        var membership = new Membership(controlArea, identity, controlArea.Timing, ThisHost.BootClock, ThisHost.Choice, guard: enforcer);
+        var sockets = SocketPlace.Of(options, controlArea.Uuid);
         var guestGroup = NodeParts.PrepareSockets(options, sockets);
         var leader = new LeaderState(membership, ThisHost.BootClock, address);
-        var peers = PeerMessages.Create(options, ground, membership, address, () => leader.Role, metrics, log);
-        var events = new EventArea(ground);
+        var peers = PeerMessages.Create(options, controlArea, membership, address, () => leader.Role, metrics, log);
+        var events = new EventArea(controlArea);
         var history = new HistoryQueue(
             identity, () => leader.Role?.Term?.Fence, leader.Route, peers.Events, fence => new TermHistory(new EventStore(events, fence)),
             ThisHost.BootClock)
         {
-            OnNoted = metrics.Noted, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
+            OnNoted = metrics.CountEvent, OnDropped = count => metrics.EventsDropped.Add(count), OnProblem = why => log.Warn(
                 $"the pool's event log cannot be written at the moment: {why}"),
         };
         var common = new NodeParts(options, membership, health, peers, metrics, history, sockets, guestGroup, leader.Route, log);
         var parts = kind(common);
         var sleepGate = new SleepGate();
-        var sleepWatch = Sleep(options, ground, sleepGate, log);
+        var sleepWatch = Sleep(options, controlArea, sleepGate, log);
         var authority = KeepAuthority(common, leader, address);
         var hosts = new MemberClients(CloneGuard.QueryTimeout, peers.Members, options.InsecureListen);
         var node = new HostNode(membership, leader, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
-            Openings = [.. Openings(options)],
+            AccessWarnings = [.. AccessWarnings(options)],
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
-            DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, People = authority,
+            DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
         };
         metrics.Readings = () => Read(node);
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
@@ -62,7 +62,7 @@ static class NodeComposition
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,
             self => CreateGuestOperations(common, node, self, hooks))
         {
-            Backups = new BackupAges(options.State, ground.Uuid, metrics.Meter, ThisHost.BootClock),
+            Backups = new BackupAges(options.State, controlArea.Uuid, metrics.Meter, ThisHost.BootClock),
         };
         BackgroundLoop[] sleep = sleepWatch is null ? [] : [new("sleep monitoring", sleepWatch.RunAsync)];
         return (node, service, parts,
@@ -86,7 +86,7 @@ static class NodeComposition
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         var disks = new ManagedDisks(attachments);
         var libvirt = new LibvirtGuests(
-            attachments, disks, new DomainDisks(common.Links, node.Ground.Uuid, sockets),
+            attachments, disks, new DomainDisks(common.Links, node.ControlArea.Uuid, sockets),
             new SavedGuests(live, Path.Combine(Path.GetFullPath(options.State), "saved")));
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(
@@ -96,19 +96,19 @@ static class NodeComposition
 
     static AuthorityKeeper KeepAuthority(NodeParts common, LeaderState leader, NodeAddress address)
     {
-        var (options, ground, log) = (common.Options, common.Membership.Ground, common.Log);
+        var (options, controlArea, log) = (common.Options, common.Membership.ControlArea, common.Log);
         var keys = new AuthorityKeys(common.Peers.Members, common.Membership);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
         // Load the certificate now, so that a bad one fails at startup instead of at the first connection.
         _ = instead?.Context;
         return new AuthorityKeeper(
-            ground, options.State, () => leader.Pool, keys.AskAsync,
+            controlArea, options.State, () => leader.Pool, keys.AskAsync,
             () => ThisHost.CertificateNames(options.Name!, address.Url),
-            ThisHost.BootClock, log) { Instead = instead };
+            ThisHost.BootClock, log) { Custom = instead };
     }
 
     /// <summary>The warnings of 'spm status' about settings that allow unauthenticated access.</summary>
-    static IEnumerable<string> Openings(NodeOptions options)
+    static IEnumerable<string> AccessWarnings(NodeOptions options)
     {
         if (options.InsecureListen)
         {
@@ -121,38 +121,38 @@ static class NodeComposition
         }
     }
 
-    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea ground, ILogger log) =>
+    static (WatchdogKind Kind, IWatchdog Watchdog) Watchdog(NodeOptions options, IControlArea controlArea, ILogger log) =>
         options.Watchdog switch
     {
-        "none" => (WatchdogKind.None, ground.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
+        "none" => (WatchdogKind.None, controlArea.RefusesLateWrites ? new ServerFence() : new NoWatchdog()),
         "wdmd" => (WatchdogKind.Wdmd, new WdmdWatchdog(
-            WdmdWatchdog.DefaultSocket, $"spm {ground.Uuid} {options.HostId}", ThisHost.BootClock, log)
+            WdmdWatchdog.DefaultSocket, $"spm {controlArea.Uuid} {options.HostId}", ThisHost.BootClock, log)
         {
-            Kept = Kept(options, ground, log),
+            Kept = Kept(options, controlArea, log),
         }),
         // Earlier releases reject a host record with a kind that they do not know.
         "pve" => (WatchdogKind.Device, new MuxWatchdog(MuxWatchdog.DefaultSocket, ThisHost.BootClock, log)
         {
-            Kept = Kept(options, ground, log),
+            Kept = Kept(options, controlArea, log),
         }),
         var path => (WatchdogKind.Device, new DeviceWatchdog(new WatchdogFile(path), ThisHost.BootClock, log)),
     };
 
-    static KeptConnection Kept(NodeOptions options, IControlArea ground, ILogger log) =>
-        new(SocketPlace.Of(options, ground.Uuid), $"{options.Watchdog}-{ground.Uuid}-{options.HostId}", log);
+    static KeptConnection Kept(NodeOptions options, IControlArea controlArea, ILogger log) =>
+        new(SocketPlace.Of(options, controlArea.Uuid), $"{options.Watchdog}-{controlArea.Uuid}-{options.HostId}", log);
 
     /// <summary>
     /// R26: a missing logind causes a warning only if it was configured or systemd is running. Most containers have neither, and are not
     /// suspended individually.
     /// </summary>
-    static SleepWatch? Sleep(NodeOptions options, IControlArea ground, SleepGate gate, ILogger log)
+    static SleepWatch? Sleep(NodeOptions options, IControlArea controlArea, SleepGate gate, ILogger log)
     {
         var mayExpect = options.Sleep is not null || Directory.Exists("/run/systemd/system");
         if (options.Sleep == "none" || !mayExpect && !File.Exists(LogindSleep.DefaultSocket))
         {
             return null;
         }
-        return new SleepWatch(new LogindSleep(LogindSleep.Address, $"spm {ground.Uuid} {options.HostId}"), gate, ThisHost.BootClock, log, mayExpect);
+        return new SleepWatch(new LogindSleep(LogindSleep.Address, $"spm {controlArea.Uuid} {options.HostId}"), gate, ThisHost.BootClock, log, mayExpect);
     }
 
     static NodeReadings Read(HostNode node)

@@ -20,7 +20,7 @@ static class NodeLog
         // A last resort: the runtime raises this only when it collects the task.
         TaskScheduler.UnobservedTaskException += (_, lost) => Defects.Note(lost.Exception.GetBaseException(), "a background operation");
         return Open(levels, new NodeLogProvider(
-            (level, text) => Console.Error.WriteLine(forJournal ? ForJournal(level, text) : ForPeople(DateTime.UtcNow, text)),
+            (level, text) => Console.Error.WriteLine(forJournal ? ForJournal(level, text) : ForTerminal(DateTime.UtcNow, text)),
             OpenAudit()));
     }
 
@@ -39,7 +39,7 @@ static class NodeLog
         return line => Console.Error.WriteLine(priority + line);
     }
 
-    public static string ForPeople(DateTime now, string text) => $"{now:HH:mm:ss.fff} {PlainText.Indented(text)}";
+    public static string ForTerminal(DateTime now, string text) => $"{now:HH:mm:ss.fff} {PlainText.Indented(text)}";
 
     /// <summary>The journal adds its own timestamps, and treats each line as a separate message that needs a priority.</summary>
     public static string ForJournal(LogLevel level, string text)

@@ -81,7 +81,7 @@ sealed class NodeOptions
 
     /// <summary>R39: the configuration of the fence agents that power hosts off.</summary>
     [Description("directory with one file of fence agent options for each host")]
-    public string FenceDirectory { get; set; } = Linux.Processes.FenceAgents.Usual;
+    public string FenceDirectory { get; set; } = Linux.Processes.FenceAgents.DefaultFolder;
 
     /// <summary>R26: <c>logind</c> or <c>none</c>. By default, logind is used if it is available.</summary>
     public string? Sleep { get; set; }

@@ -22,7 +22,7 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public required IMembers Members { get; init; }
 
-    public NetworkSight? Now => mesh.Now;
+    public NetworkView? Now => mesh.Now;
 
     public IReadOnlyDictionary<int, bool> Reaches => mesh.Reaches;
 
@@ -45,23 +45,23 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     }
 
     public static PeerMessages Create(
-        NodeOptions options, IControlArea ground, Membership membership, NodeAddress address, Func<SpmRole?> role,
+        NodeOptions options, IControlArea controlArea, Membership membership, NodeAddress address, Func<SpmRole?> role,
         NodeMetrics metrics, ILogger log)
     {
         // Hosts authenticate with the same keys on both transports.
-        var speaksTls = !IsPassedOnTo(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
-        var directory = new MemberDirectory(ground, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
+        var speaksTls = !IsBehindProxy(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
+        var directory = new MemberDirectory(controlArea, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
-        var http = new HttpClusterTransport(Timeout, address, members, options.InsecureListen) { Sent = () => metrics.Asked("http") };
+        var http = new HttpClusterTransport(Timeout, address, members, options.InsecureListen) { Sent = () => metrics.CountRequest("http") };
         var settings = options.Messages == "http" ? null : SettingsOf(options, address);
         var mesh = settings is null ? null : new MeshNode(settings, key, directory, ThisHost.BootClock, log);
-        var service = new MeshService(mesh, directory, settings?.Told ?? "", key, new RolePace(ground.Timing.IoTimeout).Records, ThisHost.BootClock, log);
+        var service = new MeshService(mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log);
         if (mesh is null)
         {
             return new PeerMessages(service) { Transport = http, Notices = http, Events = http, Members = members };
         }
-        var transport = new AkkaClusterTransport(() => mesh.System, directory, http, Timeout, () => metrics.Asked("akka"));
+        var transport = new AkkaClusterTransport(() => mesh.System, directory, http, Timeout, () => metrics.CountRequest("akka"));
         return new PeerMessages(service) { Transport = transport, Notices = transport, Events = transport, Members = members };
     }
 
@@ -69,14 +69,14 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     internal static MeshSettings? SettingsOf(NodeOptions options, NodeAddress address)
     {
         var listen = IPEndPoint.Parse(options.Listen);
-        var told = new Uri(address.Url).Host.Trim('[', ']');
+        var advertised = new Uri(address.Url).Host.Trim('[', ']');
         // On loopback, several nodes may share a machine, so the kernel chooses. Between machines, firewalls need a fixed port.
         var usual = IPAddress.IsLoopback(listen.Address) || listen.Port is 0 or > ushort.MaxValue - PortsAbove ? 0 : listen.Port + PortsAbove;
-        return told.Length <= MemberRecord.MostAddressBytes && (options.MessagesPort is not null || !IsPassedOnTo(options, address))
-            ? new MeshSettings(listen.Address, told, options.MessagesPort ?? usual) : null;
+        return advertised.Length <= MemberRecord.MostAddressBytes && (options.MessagesPort is not null || !IsBehindProxy(options, address))
+            ? new MeshSettings(listen.Address, advertised, options.MessagesPort ?? usual) : null;
     }
 
     /// <summary>True if a local proxy serves the advertised address. It has neither this node's key nor a messaging port.</summary>
-    static bool IsPassedOnTo(NodeOptions options, NodeAddress address) =>
+    static bool IsBehindProxy(NodeOptions options, NodeAddress address) =>
         IPAddress.IsLoopback(IPEndPoint.Parse(options.Listen).Address) && !NodeAddress.IsForOwnHostOnly(address.Url);
 }

@@ -12,21 +12,21 @@ sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
     /// <summary>Bounds the memory used for addresses. Further addresses are counted but not logged.</summary>
     const int MostKnown = 100;
 
-    readonly ConcurrentDictionary<string, long> said = [];
+    readonly ConcurrentDictionary<string, long> loggedAt = [];
 
     /// <param name="answers">True if the peer is a server at a host's address; false if it is a client.</param>
     public void Note(string at, bool answers)
     {
         metrics.PeerRefused("key");
-        foreach (var expired in said.Where(entry => clock.GetElapsedTime(entry.Value) >= Pace))
+        foreach (var expired in loggedAt.Where(entry => clock.GetElapsedTime(entry.Value) >= Pace))
         {
-            said.TryRemove(expired);
+            loggedAt.TryRemove(expired);
         }
-        if (said.ContainsKey(at) || said.Count >= MostKnown)
+        if (loggedAt.ContainsKey(at) || loggedAt.Count >= MostKnown)
         {
             return;
         }
-        said[at] = clock.GetTimestamp();
+        loggedAt[at] = clock.GetTimestamp();
         log.Warn(answers
             ? $"the peer at {at} does not have the key of the expected host, so no requests are sent to it. "
                 + "Check whether another program uses that address"

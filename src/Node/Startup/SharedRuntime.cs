@@ -20,7 +20,7 @@ sealed class SharedRuntime : IDomainRuntime
         (node, service, kind, Background) = NodeComposition.CreateNode(services, area, parts);
         guard = kind.Guard();
         Peers = node.Messages?.Members is { } members
-            ? new(members, new Forwarder(members, Service.Status), node.People, new OtherHosts(members, services.Options.InsecureListen))
+            ? new(members, new Forwarder(members, Service.Status), node.RemoteAuth, new OtherHosts(members, services.Options.InsecureListen))
             : null;
     }
 
@@ -52,10 +52,10 @@ sealed class SharedRuntime : IDomainRuntime
     public void Announce(string listening)
     {
         var address = services.Address.Value;
-        services.Log.Say($"node '{services.Options.Name}' of domain {area.Uuid}, API at {address.Url}");
+        services.Log.Info($"node '{services.Options.Name}' of domain {area.Uuid}, API at {address.Url}");
         if (address.Explain() is { } limited)
         {
-            services.Log.Say(limited);
+            services.Log.Info(limited);
         }
         if (services.Options.WarmUp)
         {

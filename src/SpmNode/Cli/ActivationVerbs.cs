@@ -44,7 +44,7 @@ static class ActivationVerbs
             {
                 var own = await StorageKinds.Local(place, NeedsNode)
                     .ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
-                return Tell(parsed, own, parsed.GetValue(print));
+                return PrintReply(parsed, own, parsed.GetValue(print));
             }
             await using var node = await NodeAt(parsed);
             if (parsed.GetValue(device) == "loop")
@@ -53,7 +53,7 @@ static class ActivationVerbs
                 return 0;
             }
             var active = await node.ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive));
-            return Tell(parsed, active, parsed.GetValue(print));
+            return PrintReply(parsed, active, parsed.GetValue(print));
         });
         return command;
     }
@@ -87,7 +87,7 @@ static class ActivationVerbs
                 throw Refusal.Conflict($"host '{parsed.GetValue(to)}' cannot open volume {volume}, so nothing was changed: {string.Join("; ", found.Findings.Where(finding => !finding.Ok).Select(finding => finding.Text))}");
             }
             await source.DeactivateAsync(volume, force: false);
-            return Tell(parsed, await target.ActivateAsync(volume, readOnly: false, exclusive: false), parsed.GetValue(print));
+            return PrintReply(parsed, await target.ActivateAsync(volume, readOnly: false, exclusive: false), parsed.GetValue(print));
         });
         return command;
     }
@@ -104,7 +104,7 @@ static class ActivationVerbs
         return print;
     }
 
-    static int Tell(ParseResult parsed, ActivateVolumeReply active, string? form)
+    static int PrintReply(ParseResult parsed, ActivateVolumeReply active, string? form)
     {
         if (parsed.GetValue(json))
         {

@@ -26,7 +26,7 @@ static class AttachmentVerbs
             await using var node = await NodeAt(parsed);
             var attached = await node.AttachAsync(parsed.GetValue(disk)!, new AttachRequest(
                 ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
-            Output.Say(parsed.GetValue(json), attached, attached.Uri);
+            Output.Print(parsed.GetValue(json), attached, attached.Uri);
         });
         return command;
     }
@@ -39,7 +39,7 @@ static class AttachmentVerbs
         {
             await using var node = await NodeAt(parsed);
             var detached = await node.DetachAsync(parsed.GetValue(disk)!);
-            Output.Say(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
+            Output.Print(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
         });
         return command;
     }
@@ -55,7 +55,7 @@ static class AttachmentVerbs
             await using var node = await NodeAt(parsed);
             var plugged = await node.PlugAsync(
                 new PlugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly)));
-            Output.Say(parsed.GetValue(json), plugged, PlainText.Line(
+            Output.Print(parsed.GetValue(json), plugged, PlainText.Line(
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));
         });
@@ -71,7 +71,7 @@ static class AttachmentVerbs
         {
             await using var node = await NodeAt(parsed);
             var removed = await node.UnplugAsync(new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!));
-            Output.Say(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
+            Output.Print(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
         });
         return command;
     }
@@ -87,7 +87,7 @@ static class AttachmentVerbs
             throw Refusal.Unsupported("this node serves disks over NBD, so they have no path ('spm status' shows why). Create the domain "
                 + $"with 'virt-install --disk none', and add the disk with 'spm guest attach GUEST {volume}'.");
         }
-        Output.Say(asJson, found, form == "libvirt-path" ? found.Path
+        Output.Print(asJson, found, form == "libvirt-path" ? found.Path
             : $"{found.Path},type={found.LibvirtType},driver.type={found.Format},cache=none,discard=unmap,error_policy=stop");
     }
 

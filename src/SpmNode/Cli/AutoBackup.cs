@@ -49,10 +49,10 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
         if (asJson || (groups, failures) is ([], []))
         {
-            Output.Say(asJson, written, $"host '{status.Name}' has no guests to back up");
+            Output.Print(asJson, written, $"host '{status.Name}' has no guests to back up");
         }
         return failures is [] ? 0
-            : Failures.Tell(string.Join('\n', failures.Select(failure => failure.Message).Distinct()), $"{failures[0].Code}");
+            : Failures.Report(string.Join('\n', failures.Select(failure => failure.Message).Distinct()), $"{failures[0].Code}");
     }
 
     async Task WithLocksAsync(VolumeReply[] disks, Func<Task> act, CancellationToken stop)
@@ -78,7 +78,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     {
         foreach (var same in skipped.GroupBy(one => one.Reason, one => one.Top))
         {
-            Say($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
+            Print($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
             await (same.Key == SkippedDisk.Excluded ? ReportAsync(node, same, new(null, false, Excluded: true)) : Task.CompletedTask);
         }
         // Report overdue disks from here, because their own host, which exports their metric, may be down.
@@ -103,7 +103,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         foreach (var file in await TerminalProgress.RunAsync("backup", asJson, progress => folder.FillAsync(url, null, progress, stop)))
         {
             written.Add(file);
-            Say($"{file.Alias ?? file.Volume}: {(file.Since is null ? "full" : "incremental")} backup ({file.Reason}), "
+            Print($"{file.Alias ?? file.Volume}: {(file.Since is null ? "full" : "incremental")} backup ({file.Reason}), "
                 + $"{SizeText.Format(new FileInfo(file.File).Length)} in {file.File}");
             if (plans[file.Volume] is { IsDamaged: true, WhyFull: var problem })
             {
@@ -120,7 +120,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
             var (deleted, damage) = await BackupPruning.RunAsync(catalog, catalog.DiskOf(volume), keep!.Value, stop);
             if (deleted is not [])
             {
-                Say($"{disk}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
+                Print($"{disk}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
             }
             if (damage is not null && reportsDamage)
             {
@@ -164,5 +164,5 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     void Fail(string what, Exception why) =>
         failures.Add(new Refusal((why as Refusal)?.Code ?? RefusalCode.Unavailable, $"{what}: {why.Message}"));
 
-    void Say(string line) => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line));
+    void Print(string line) => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line));
 }

@@ -59,7 +59,7 @@ static class BackupDirectory
         {
             return [.. (await node.BackupLocationsAsync()).Where(one => one.Machine == Environment.MachineName)];
         }
-        catch (Refusal older) when (older.IsUnknownThere)
+        catch (Refusal older) when (older.IsUnknownRoute)
         {
             return null;
         }

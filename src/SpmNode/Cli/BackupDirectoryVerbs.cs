@@ -70,7 +70,7 @@ static class BackupDirectoryVerbs
                 }
             }
             Print(entries, isDry ? "would be deleted" : "deleted", parsed.GetValue(json));
-            return failures is [] ? 0 : Failures.Tell(string.Join('\n', failures.Select(one => one.Message)), $"{failures[0].Code}");
+            return failures is [] ? 0 : Failures.Report(string.Join('\n', failures.Select(one => one.Message)), $"{failures[0].Code}");
         });
         return command;
     }

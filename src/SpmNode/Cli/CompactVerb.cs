@@ -21,7 +21,7 @@ static class CompactVerb
             var (asJson, rate) = (parsed.GetValue(json), RunningGuest.SpeedOf(parsed, speed));
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
             var (beforeBytes, after) = await CompactAsync(node, parsed.GetValue(disk)!, rate, asJson, stop);
-            Output.Say(asJson, after, PlainText.Line($"compacted '{after.Alias ?? after.Volume}' from {SizeText.Format(beforeBytes)} "
+            Output.Print(asJson, after, PlainText.Line($"compacted '{after.Alias ?? after.Volume}' from {SizeText.Format(beforeBytes)} "
                 + $"to {SizeText.Format(after.AllocatedBytes)}"));
         });
         return command;
@@ -39,7 +39,7 @@ static class CompactVerb
         // An interrupted run has taken its snapshot already.
         var left = snapshots.FirstOrDefault(one => one.Name == Snapshot);
         var above = left is not null ? top
-            : await RunAsync(top, new GuestWork.Snapshot(Snapshot, "off"), new VolumeChange.Freeze(Snapshot));
+            : await RunAsync(top, new GuestWork.Snapshot(Snapshot, "off"), new VolumeChange.CreateSnapshot(Snapshot));
         try
         {
             var after = await RunAsync(above, new GuestWork.Merge(Snapshot, Pull: true, rate), new VolumeChange.Pull(Snapshot));

@@ -66,7 +66,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
             if (volumes.FirstOrDefault(volume => volume.Image == snapshot.Image && volume.Role == "leaf" && volume != snapshot) is { } top
                 && !await TryRunAsync(new GuestWork.Merge(Snapshot) { Disks = [top.Volume] }))
             {
-                await node.AskAsync(new VolumeChange.Squash(Snapshot) { Volume = top.Volume }, null, stop);
+                await node.AskAsync(new VolumeChange.DeleteSnapshot(Snapshot) { Volume = top.Volume }, null, stop);
             }
         }
     }

@@ -53,9 +53,9 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     /// <remarks>The image alone does not identify a disk: a clone of one of its snapshots has the same.</remarks>
     (RestoreTarget Home, VolumeReply Disk)? FindDisk(List<RestoreTarget> domains)
     {
-        bool IsMeant(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
+        bool Matches(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
             : top.Image == backup.Image && (top.Alias == backup.Alias || top.Volume == backup.Volume);
-        return domains.SelectMany(home => home.Volumes.Where(BackedUpDisk.IsTop).Where(IsMeant).Select(top => (home, top))).ToList() switch
+        return domains.SelectMany(home => home.Volumes.Where(BackedUpDisk.IsTop).Where(Matches).Select(top => (home, top))).ToList() switch
         {
             [] => null,
             [{ top.Format: "tree" }] => throw Refusal.Invalid($"'{alias}' is a container's tree, not a disk."),

@@ -6,7 +6,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm doctor</c>: checks this host's configuration and storage, and suggests fixes.</summary>
 static class DoctorVerb
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     public static Command Create()
     {
@@ -17,7 +17,7 @@ static class DoctorVerb
         command.SetAction(async parsed =>
         {
             var findings = new List<Finding>();
-            await using var node = CommonOptions.NodeAt(parsed, url, Patience);
+            await using var node = CommonOptions.NodeAt(parsed, url, RequestTimeout);
             try
             {
                 var options = NodeSettings.Read(parsed, parsed.GetValue(config));

@@ -21,7 +21,7 @@ static class DrainDeviceVerbs
             var drain = new DeviceDrain(node, name, stop);
             var reply = parsed.GetValue(cancel) ? await drain.CancelAsync()
                 : await TerminalProgress.RunAsync("draining", asJson, drain.RunAsync);
-            Output.Say(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
+            Output.Print(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
         });
         return command;
@@ -35,7 +35,7 @@ static class DrainDeviceVerbs
         {
             await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
             var reply = await EarlierSpm.AskAsync(node, new RemoveDeviceRequest(NameOf(parsed.GetValue(device)!)), stop);
-            Output.Say(parsed.GetValue(json), reply, PlainText.Line(
+            Output.Print(parsed.GetValue(json), reply, PlainText.Line(
                 $"{reply.Path} removed: {SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}"
                 + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'wipefs -a' before you reuse it")));
         });

@@ -6,10 +6,10 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm events</c>: prints the pool's event log.</summary>
 static class EventsVerb
 {
-    static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>With --follow, a node that does not respond within this time is reported and polled again.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(10);
 
     public static Command Create()
     {
@@ -71,7 +71,7 @@ static class EventsVerb
             }
             try
             {
-                await Task.Delay(Look, stop);
+                await Task.Delay(PollInterval, stop);
             }
             catch (OperationCanceledException)
             {
@@ -79,7 +79,7 @@ static class EventsVerb
             }
             try
             {
-                events = await pool.AskAsync(asked with { After = last }, stop: stop).WaitAsync(Patience, stop);
+                events = await pool.AskAsync(asked with { After = last }, stop: stop).WaitAsync(PollTimeout, stop);
                 problem = null;
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -90,7 +90,7 @@ static class EventsVerb
             {
                 // Keep polling: the events after an outage are the most interesting ones.
                 events = [];
-                var why = silent is TimeoutException ? $"no response within {Patience.TotalSeconds:0} s" : silent.Message;
+                var why = silent is TimeoutException ? $"no response within {PollTimeout.TotalSeconds:0} s" : silent.Message;
                 if (problem != why)
                 {
                     await Console.Error.WriteLineAsync($"spm: {PlainText.Indented(problem = why)}");

@@ -32,14 +32,14 @@ static class GarbageVerb
         {
             foreach (var item in reply.Items)
             {
-                Console.Out.WriteLine($"{item.Kind,-10}  {item.Place}: {item.Reason}{Became(item, collect)}");
+                Console.Out.WriteLine($"{item.Kind,-10}  {item.Place}: {item.Reason}{OutcomeText(item, collect)}");
             }
             Console.Out.WriteLine(Summary(reply, collect));
         }
         return collect && reply.Items.Any(item => item is { Action: not null, Collected: false }) ? 1 : 0;
     }
 
-    static string Became(GarbageItem item, bool collect) =>
+    static string OutcomeText(GarbageItem item, bool collect) =>
         item.Action is null ? " → only reported" : collect ? $" → {item.Outcome}" : $" → would be {item.Action}";
 
     static string Summary(GarbageReply reply, bool collect)

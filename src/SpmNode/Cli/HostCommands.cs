@@ -33,7 +33,7 @@ static class HostCommands
                 hosts.Select(h => new[]
                 {
                     $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", unreachable" : ""),
-                    $"{h.Generation}", $"{h.SinceSeconds:0.0} s", Wish(h.Preference, h.Maintenance),
+                    $"{h.Generation}", $"{h.SinceSeconds:0.0} s", PreferenceText(h.Preference, h.Maintenance),
                     h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
                 }));
         });
@@ -66,7 +66,7 @@ static class HostCommands
         };
         var command = new Command("prefer", "Prefer a host as SPM. It requests a handover and never forces one.")
             { host, level, url, json };
-        command.SetAction(parsed => WishAsync(parsed, new HostWishesRequest(parsed.GetValue(level), null)));
+        command.SetAction(parsed => SetPreferenceAsync(parsed, new HostWishesRequest(parsed.GetValue(level), null)));
         return command;
     }
 
@@ -76,7 +76,7 @@ static class HostCommands
         state.AcceptOnlyFromAmong("on", "off");
         var command = new Command("maintenance", "Set maintenance mode: the host hands over the SPM role if it has it, and never becomes "
             + "SPM. Persists across restarts.") { host, state, url, json };
-        command.SetAction(parsed => WishAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
+        command.SetAction(parsed => SetPreferenceAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
         return command;
     }
 
@@ -116,7 +116,7 @@ static class HostCommands
         {
             await using var node = At(parsed);
             var which = parsed.GetValue(host)!;
-            var name = parsed.GetValue(yes) ?? Ask(which);
+            var name = parsed.GetValue(yes) ?? PromptForName(which);
             var reply = await new FailoverWait([node], null, CancellationToken.None) { IsIdempotent = false }
                 .RunAsync(() => node.ConfirmDeadAsync(which, new ConfirmDeadRequest(name)));
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {reply.Cleared.Count} "
@@ -155,13 +155,13 @@ static class HostCommands
         return command;
     }
 
-    static async Task WishAsync(ParseResult parsed, HostWishesRequest request)
+    static async Task SetPreferenceAsync(ParseResult parsed, HostWishesRequest request)
     {
         await using var node = At(parsed);
-        var reply = await node.WishAsync(parsed.GetValue(host)!, request);
-        Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {(reply is { Maintenance: false, Preference: 0 } ? "" : Wish(reply.Preference, reply.Maintenance) + "; ")}{reply.Note}");
+        var reply = await node.SetPreferencesAsync(parsed.GetValue(host)!, request);
+        Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {(reply is { Maintenance: false, Preference: 0 } ? "" : PreferenceText(reply.Preference, reply.Maintenance) + "; ")}{reply.Note}");
     }
-    static string Ask(string host)
+    static string PromptForName(string host)
     {
         if (Console.IsInputRedirected)
         {
@@ -190,7 +190,7 @@ static class HostCommands
         : host.State == "unknown" ? "unknown until its next renewal"
         : host.State;
 
-    static string Wish(int preference, bool maintenance) =>
+    static string PreferenceText(int preference, bool maintenance) =>
         maintenance ? "maintenance" : preference > 0 ? $"preferred ({preference})" : "–";
 
     static NodeClient At(ParseResult parsed) => CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));

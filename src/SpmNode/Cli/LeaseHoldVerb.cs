@@ -45,21 +45,21 @@ static class LeaseHoldVerb
         var command = new Command("hold", Help) { lun, name, wait, sectorSize, json, words };
         command.SetAction(async (parsed, stop) =>
         {
-            var patience = Patience(parsed.GetResult(wait) is { Implicit: false }, parsed.GetValue(wait));
+            var timeout = ParseWait(parsed.GetResult(wait) is { Implicit: false }, parsed.GetValue(wait));
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
             var events = new HoldEvents(wanted, parsed.GetValue(json));
             return await GuardAsync(
                 started => RunAsync(
-                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, patience, parsed.GetValue(words)!,
+                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, timeout, parsed.GetValue(words)!,
                     events, started, stop),
-                events.Tell);
+                events.Report);
         });
         return command;
     }
 
     /// <summary>Maps a failure to an exit code that shows whether the command may have run.</summary>
     /// <param name="run">Receives a callback, which it must call once the command has started.</param>
-    internal static async Task<int> GuardAsync(Func<Action, Task<int>> run, Action<string, string> tell)
+    internal static async Task<int> GuardAsync(Func<Action, Task<int>> run, Action<string, string> report)
     {
         var started = false;
         try
@@ -68,34 +68,34 @@ static class LeaseHoldVerb
         }
         catch (Exception failed) when (failed is Refusal or IOException or OperationCanceledException)
         {
-            tell(started ? "failed" : "not-taken",
+            report(started ? "failed" : "not-taken",
                 failed is OperationCanceledException && !started ? "interrupted before the lease was acquired" : failed.Message);
             return started ? Lost : NotTaken;
         }
     }
 
     static async Task<int> RunAsync(
-        string path, int? sectorSize, string name, TimeSpan patience, string[] words, HoldEvents events, Action started, CancellationToken stop)
+        string path, int? sectorSize, string name, TimeSpan timeout, string[] words, HoldEvents events, Action started, CancellationToken stop)
     {
         await using var lease = await StorageKinds.Shared(path, sectorSize)
-            .TakeLeaseAsync(name, patience, note => events.Tell("waiting", note), stop);
+            .TakeLeaseAsync(name, timeout, note => events.Report("waiting", note), stop);
         events.Note("held", lease.Version);
         var (place, offset, length) = lease.HeirsRange;
         int? code;
         using (var command = HeldCommand.Start(words, lease, () => new InheritedLock(place, offset, length), lease.HasHeirs, started))
         {
-            code = await new HoldSupervision(lease, command, ThisHost.BootClock, why => events.Tell("losing", why)).RunAsync(stop);
+            code = await new HoldSupervision(lease, command, ThisHost.BootClock, why => events.Report("losing", why)).RunAsync(stop);
         }
         // R8: no process is using the lease any more. Release it even after a loss: if the deadline has not passed, that saves other hosts
         // the wait. Release it before printing, because a full pipe would block.
         var kept = await lease.ReleaseAsync();
         if (code is null)
         {
-            events.Tell("lost", "the lease was lost and the command was terminated");
+            events.Report("lost", "the lease was lost and the command was terminated");
         }
         if (kept is { } why)
         {
-            events.Tell("not-released", why);
+            events.Report("not-released", why);
         }
         else
         {
@@ -104,7 +104,7 @@ static class LeaseHoldVerb
         return code ?? Lost;
     }
 
-    static TimeSpan Patience(bool asked, string? seconds)
+    static TimeSpan ParseWait(bool asked, string? seconds)
     {
         if (!asked)
         {
@@ -122,7 +122,7 @@ static class LeaseHoldVerb
     sealed class HoldEvents(string name, bool asJson)
     {
         /// <summary>Reports an event in both text and JSON mode.</summary>
-        public void Tell(string what, string text)
+        public void Report(string what, string text)
         {
             if (asJson)
             {

@@ -56,9 +56,9 @@ static class LeaseRepairVerbs
             var place = StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
             if (!parsed.GetValue(yes))
             {
-                using var ground = await place.OpenControlAreaAsync(readOnly: true);
-                var look = await RepairOfAsync(ground, wanted);
-                await PrintAsync(look, await look.FindAsync(), written: false, parsed.GetValue(json));
+                using var controlArea = await place.OpenControlAreaAsync(readOnly: true);
+                var preview = await RepairOfAsync(controlArea, wanted);
+                await PrintAsync(preview, await preview.FindAsync(), written: false, parsed.GetValue(json));
                 return 0;
             }
             return await place.AsOfflineHostAsync(async (domain, membership) =>

@@ -35,8 +35,8 @@ static class LeaseVerbs
     {
         var name = Name();
         return Verb("create", "Create a named lease.", writes: true, (parsed, pool) => AskAsync(
-            parsed, pool, new CreateLeaseRequest(parsed.GetValue(name)!, ids.Next()), made => Console.Out.WriteLine(
-                $"created the lease '{made.Name}' at byte {made.OffsetBytes} of the volume 'xleases'")), name);
+            parsed, pool, new CreateLeaseRequest(parsed.GetValue(name)!, ids.Next()), created => Console.Out.WriteLine(
+                $"created the lease '{created.Name}' at byte {created.OffsetBytes} of the volume 'xleases'")), name);
     }
 
     static Command RebuildIndex() => Verb("rebuild-index", "Rebuild the index of named leases from the leases on the LUN.",

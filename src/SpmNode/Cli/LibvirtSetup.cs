@@ -90,7 +90,7 @@ static class LibvirtSetup
             found.Add(Wrong("AppArmor", $"libvirt may be unable to read the chains of disks in a directory. {Fix}"));
         }
         if (mapsDisks && !Directory.Exists("/sys/module/dm_delay") && ProcessRunner.Find("modprobe", "/usr/sbin", "/sbin") is not null
-            && (await HostTool.AskAsync("kmod", "modprobe", "--dry-run", "dm-delay")).ExitCode != 0)
+            && (await HostTool.CaptureAsync("kmod", "modprobe", "--dry-run", "dm-delay")).ExitCode != 0)
         {
             found.Add(Wrong("libvirt", "the kernel has no module dm-delay, so guests cannot migrate to this host"));
         }

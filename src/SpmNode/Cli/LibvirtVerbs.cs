@@ -11,7 +11,7 @@ namespace OvirtSpm.SpmNode.Cli;
 static class LibvirtVerbs
 {
     /// <summary>R47: how long to wait for a node that is not ready. While the hook waits, libvirt cannot even list its domains.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5), RetryDelay = TimeSpan.FromMilliseconds(250);
+    static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(5), RetryDelay = TimeSpan.FromMilliseconds(250);
 
     static readonly Option<string> url = CommonOptions.Url();
 
@@ -71,17 +71,17 @@ static class LibvirtVerbs
         var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
         var isStart = operation == "prepare" || operation == "restore" && HasManagedSave(domain.Name);
         var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && isStart;
-        var patience = mayDefer ? TimeSpan.Zero : Patience;
+        var timeout = mayDefer ? TimeSpan.Zero : ReadyTimeout;
         try
         {
             // Call only the nodes that serve this guest's disks, so that a hung storage domain does not delay other guests.
             var replies = await Task.WhenAll(host.HasGateway && parsed.GetValue(url) is null
                 ? layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
-                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, patience, stop))
-                : [CallAsync(parsed, operation, domain, layers, null, patience, stop)]);
+                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, timeout, stop))
+                : [CallAsync(parsed, operation, domain, layers, null, timeout, stop)]);
             PrintWith(domain, [.. replies.SelectMany(disks => disks).Select(xml => new DomainDisk(XElement.Parse(xml)))]);
         }
-        catch (Refusal later) when (mayDefer && later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
+        catch (Refusal later) when (mayDefer && later is { Code: RefusalCode.Unavailable, IsUnknownRoute: false })
         {
             start.Defer(Excerpt(domain));
             throw Refusal.Unavailable($"{later.Message} The node will start '{domain.Name}' once it has joined its pool.");
@@ -122,7 +122,7 @@ static class LibvirtVerbs
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
     /// <returns>The disk elements that replace those of a saved domain.</returns>
     static async Task<IReadOnlyList<string>> CallAsync(
-        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan patience,
+        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan timeout,
         CancellationToken stop)
     {
         var request = new LibvirtHookRequest(operation, Excerpt(domain));
@@ -141,13 +141,13 @@ static class LibvirtVerbs
                 // The node detects a stopped guest by itself, and a guest with manually activated disks can start without the node.
                 return [];
             }
-            catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownThere: false })
+            catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownRoute: false })
             {
-                var isDown = later.Silence is not null;
-                if (Stopwatch.GetElapsedTime(began) >= patience)
+                var isDown = later.TransportError is not null;
+                if (Stopwatch.GetElapsedTime(began) >= timeout)
                 {
                     throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
-                        + $"not respond ({later.Silence}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'. If it is "
+                        + $"not respond ({later.TransportError}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'. If it is "
                         + "already running, 'systemctl status' on that unit shows what it is waiting for.");
                 }
             }

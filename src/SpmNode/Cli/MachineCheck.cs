@@ -10,7 +10,7 @@ static class MachineCheck
     const long NeededStateBytes = 64 << 20;
 
     /// <summary>I/O to a LUN whose last path has failed can block until a path recovers, which may be never.</summary>
-    static readonly TimeSpan patience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan storageTimeout = TimeSpan.FromSeconds(10);
 
     static readonly (string Program, string For)[] programs =
         [("qemu-img", "volume images (Debian: qemu-utils)"),
@@ -33,7 +33,7 @@ static class MachineCheck
         DomainPlace? place = null;
         try
         {
-            return await Task.Run(() => (place = find(options.Domain())).CheckHostAsync()).WaitAsync(patience);
+            return await Task.Run(() => (place = find(options.Domain())).CheckHostAsync()).WaitAsync(storageTimeout);
         }
         catch (Exception closed) when (closed is Refusal or IOException)
         {
@@ -41,7 +41,7 @@ static class MachineCheck
         }
         catch (TimeoutException)
         {
-            return [Wrong("LUN", $"{options.Lun} did not respond within {patience.TotalSeconds:0} s. "
+            return [Wrong("LUN", $"{options.Lun} did not respond within {storageTimeout.TotalSeconds:0} s. "
                 + (place?.WhySilent() ?? "Check the storage and the network to it"))];
         }
     }

@@ -6,7 +6,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm guest migrate…</c>. All requests go to the destination host.</summary>
 static class MigrationVerbs
 {
-    static readonly TimeSpan QemuPatience = TimeSpan.FromSeconds(60);
+    static readonly TimeSpan QemuTimeout = TimeSpan.FromSeconds(60);
 
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<string> on = CommonOptions.On();
@@ -30,7 +30,7 @@ static class MigrationVerbs
             {
                 active.Add(await node.PrepareMigrationAsync(disk));
             }
-            Output.Say(parsed.GetValue(json), active,
+            Output.Print(parsed.GetValue(json), active,
                 string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
         });
         return command;
@@ -63,7 +63,7 @@ static class MigrationVerbs
             var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
             var running = new RunningGuest(node, await BeginAsync(node, work, stop));
             var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
-            Output.Say(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
+            Output.Print(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
         });
         return command;
     }
@@ -79,7 +79,7 @@ static class MigrationVerbs
             {
                 return await node.BeginAsync(work);
             }
-            catch (Refusal early) when (early.Reason == GuestWork.NoGuest && work.Via is null && Stopwatch.GetElapsedTime(began) < QemuPatience)
+            catch (Refusal early) when (early.Reason == GuestWork.NoGuest && work.Via is null && Stopwatch.GetElapsedTime(began) < QemuTimeout)
             {
             }
         }

@@ -46,7 +46,7 @@ static class MoveVerb
                 : TerminalProgress.RunAsync("moving", asJson, progress => StorageKinds.Shared(from, parsed.GetValue(sectorSize)).MoveAsync(
                     StorageKinds.Shared(to, parsed.GetValue(sectorSize)), volume, parsed.GetValue(wait), progress, stop)));
             (from, to) = (DomainRoute.Current?.NameAt(from) ?? from, DomainRoute.Current?.NameAt(to) ?? to);
-            Output.Say(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
+            Output.Print(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
         });
         return command;
     }

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary>Starts a task on a running guest and follows its progress, on behalf of a command.</summary>
 sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(300), SilenceLimit = TimeSpan.FromMinutes(5);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300), SilenceLimit = TimeSpan.FromMinutes(5);
 
     public NodeClient Node => node;
 
@@ -43,7 +43,7 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         {
             return host is null ? null : new RunningGuest(host, await host.BeginAsync(work));
         }
-        catch (Refusal none) when (work.Guest is null && (none.Reason == GuestWork.NoGuest || none.IsUnknownThere))
+        catch (Refusal none) when (work.Guest is null && (none.Reason == GuestWork.NoGuest || none.IsUnknownRoute))
         {
             await host!.DisposeAsync();
             Failures.AdviseOnConflict("If a guest is using it, run 'spm guest watch' on that host to do this without stopping the guest.");
@@ -71,36 +71,36 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     /// <param name="stop">Cancels the task; the call then waits for the cancellation to complete.</param>
     public async Task<TaskReply> FollowAsync(Func<TaskReply, bool> enough, IProgress<double>? progress, CancellationToken stop)
     {
-        string? said = null;
-        for (var heard = Stopwatch.GetTimestamp(); !task.HasEnded && !enough(task);)
+        string? reported = null;
+        for (var lastReply = Stopwatch.GetTimestamp(); !task.HasEnded && !enough(task);)
         {
             string? waits;
             try
             {
-                task = stop.IsCancellationRequested && task.State == "running" ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, LookInterval);
-                (waits, heard) = (task.Guest?.Waits, Stopwatch.GetTimestamp());
+                task = stop.IsCancellationRequested && task.State == "running" ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, PollInterval);
+                (waits, lastReply) = (task.Guest?.Waits, Stopwatch.GetTimestamp());
                 progress?.Report(task.Progress);
             }
-            catch (Refusal gone) when (gone.Code == RefusalCode.Unavailable && Stopwatch.GetElapsedTime(heard) < SilenceLimit)
+            catch (Refusal gone) when (gone.Code == RefusalCode.Unavailable && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
             {
                 waits = "the guest's node is not responding. It resumes the task when it is back.";
-                await Task.Delay(LookInterval, stop);
+                await Task.Delay(PollInterval, stop);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {
                 throw Refusal.Unknown($"{lost.Message} 'spm volume list' shows the outcome.");
             }
-            if (waits is not null && waits != said)
+            if (waits is not null && waits != reported)
             {
-                (progress as IWaitProgress)?.Waits($"task {task.Task} is waiting: {said = waits}");
+                (progress as IWaitProgress)?.ReportWait($"task {task.Task} is waiting: {reported = waits}");
             }
         }
-        return Judged();
+        return ResultOrThrow();
     }
 
     public ValueTask DisposeAsync() => node.DisposeAsync();
 
-    TaskReply Judged()
+    TaskReply ResultOrThrow()
     {
         var remark = task.Guest?.Remark;
         if (task.State is "cancelled" or "failed")

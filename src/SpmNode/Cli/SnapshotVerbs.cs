@@ -18,7 +18,7 @@ static class SnapshotVerbs
         "Point-in-time snapshots of disks, including those of running guests") { Take(), List(), Revert(), Delete() };
 
     /// <summary>The default name of a snapshot or checkpoint: the current UTC time.</summary>
-    public static string NameOfNow() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
+    public static string DefaultName() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
 
     /// <returns>The volumes that 'snapshot create' left below a disk, newest first; empty if they cannot be listed.</returns>
     public static async Task<IReadOnlyList<SnapshotReply>> BelowAsync(IStoragePool pool, string volume)
@@ -65,16 +65,16 @@ static class SnapshotVerbs
         return Verb(new("create", "Take a snapshot of one or more disks, "
             + "or of all disks of a guest.") { disks, guest, name, quiesce, on, wait }, async (parsed, stop) =>
         {
-            var (named, called) = (parsed.GetValue(disks) ?? [], SnapshotList.Checked(parsed.GetValue(name) ?? NameOfNow(), "snapshot"));
+            var (named, called) = (parsed.GetValue(disks) ?? [], SnapshotList.Checked(parsed.GetValue(name) ?? DefaultName(), "snapshot"));
             if (named is [] && parsed.GetValue(guest) is null)
             {
                 throw Refusal.Invalid("specify the disks, or --guest.");
             }
             var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
             var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
-            var top = live is null ? await ChangeAsync(parsed, new VolumeChange.Freeze(called, named[1..]) { Volume = named[0] }) : live.Result;
-            Output.Say(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
-                $"took snapshot '{called}'" + (live?.Guest is { PauseMilliseconds: { } pause } told ? $"; guest '{told.Name}' waited {pause:0} ms, its file systems were {(told.Frozen == true ? "" : "not ")}frozen" : "")));
+            var top = live is null ? await ChangeAsync(parsed, new VolumeChange.CreateSnapshot(called, named[1..]) { Volume = named[0] }) : live.Result;
+            Output.Print(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
+                $"took snapshot '{called}'" + (live?.Guest is { PauseMilliseconds: { } pause } report ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were {(report.Frozen == true ? "" : "not ")}frozen" : "")));
         });
     }
 
@@ -111,7 +111,7 @@ static class SnapshotVerbs
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            Output.Say(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
+            Output.Print(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
                 PlainText.Line($"reverted the disk to '{name}'"));
         });
     }
@@ -124,8 +124,8 @@ static class SnapshotVerbs
             var (volume, name) = (parsed.GetValue(disk)!, parsed.GetValue(snapshot)!);
             var work = new GuestWork.Merge(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] };
             var merged = await RunningGuest.TryChangeAsync(Target(parsed).Url, work, parsed.GetValue(json), stop)
-                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(parsed, new VolumeChange.Squash(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
-            Output.Say(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
+                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(parsed, new VolumeChange.DeleteSnapshot(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
+            Output.Print(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
         });
     }
 

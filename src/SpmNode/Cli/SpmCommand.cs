@@ -65,7 +65,7 @@ public static class SpmCommand
     /// <summary>Runs the command as the process's entry point, with signal handling.</summary>
     public static async Task<int> RunAsync(string[] arguments)
     {
-        using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, EndInOrder);
+        using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, ShutDownOnHangup);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => FailoverWait.Interrupt());
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => FailoverWait.Interrupt());
         return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
@@ -79,9 +79,9 @@ public static class SpmCommand
         Failures.Begin(json: options.Any(option => option is { Implicit: false, Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)
         {
-            return UsageErrors.Tell(parsed);
+            return UsageErrors.Report(parsed);
         }
-        if (UsageErrors.TellOptionAsName(parsed) is { } exitCode)
+        if (UsageErrors.ReportOptionAsName(parsed) is { } exitCode)
         {
             return exitCode;
         }
@@ -94,7 +94,7 @@ public static class SpmCommand
     /// SIGHUP arrives when the terminal closes, or when a shell exits while one of its jobs is stopped. By default it would kill a node
     /// silently, with its leases still held. Under nohup it is ignored.
     /// </remarks>
-    static void EndInOrder(PosixSignalContext signal)
+    static void ShutDownOnHangup(PosixSignalContext signal)
     {
         signal.Cancel = true;
         Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "

@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm task …</c>: long-running tasks of the SPM, and the nodes' tasks on running guests.</summary>
 static class TaskVerbs
 {
-    static readonly TimeSpan Look = TimeSpan.FromSeconds(1), HostPatience = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), HostTimeout = TimeSpan.FromSeconds(3);
 
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
@@ -22,7 +22,7 @@ static class TaskVerbs
             return Print(parsed, await TerminalProgress.RunAsync("waiting", parsed.GetValue(json), async progress =>
             {
                 TaskReply now;
-                while (!(now = await node.TaskAsync(id, Look)).HasEnded)
+                while (!(now = await node.TaskAsync(id, PollInterval)).HasEnded)
                 {
                     stop.ThrowIfCancellationRequested();
                     progress.Report(now.Progress);
@@ -47,7 +47,7 @@ static class TaskVerbs
         var leading = await node.TasksAsync();
         var ofGuests = await Task.WhenAll((await node.HostsAsync()).Where(host => host is { State: "live" or "unknown", HostId: > 0, Url.Length: > 0 }).Select(async host =>
         {
-            await using var there = TokenClient.OfUser(node.Address, HostPatience);
+            await using var there = TokenClient.OfUser(node.Address, HostTimeout);
             try
             {
                 return await (await there.OnAsync($"{host.HostId}")).GuestTasksAsync();

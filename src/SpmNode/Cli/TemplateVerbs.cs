@@ -33,13 +33,13 @@ static class TemplateVerbs
             [reference], async (pool, parsed, stop) =>
         {
             var fetched = await TerminalProgress.RunAsync("fetching", parsed.GetValue(json), progress => pool.AskAsync(new FetchTemplateRequest(parsed.GetValue(reference)!), progress, stop));
-            Output.Say(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
+            Output.Print(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
                 + $"--parent {fetched.Alias ?? fetched.Volume}' creates a volume from it");
         }),
         Verb("forget", "Remove a template from this host. Volumes created from it are kept.", [reference], async (pool, parsed, _) =>
         {
             var gone = await pool.AskAsync(new ForgetTemplateRequest(parsed.GetValue(reference)!));
-            Output.Say(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
+            Output.Print(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
         }),
         StorageKinds.Command("template serve"),
     };
@@ -92,13 +92,13 @@ static class TemplateVerbs
                 return;
             }
             var (place, node) = CommonOptions.Target(parsed, lun, url);
-            var made = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
+            var created = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
                 : await new TemplateImport(place, node, parsed.GetValue(json)).RunAsync(image, asked, bytes, stop);
-            VolumeOutput.PrintOne(made, parsed.GetValue(json));
+            VolumeOutput.PrintOne(created, parsed.GetValue(json));
             // Warn only in shared domains, which alone have cow volumes. On local storage, an alias refers to the newest template.
-            if (made.Format == "cow")
+            if (created.Format == "cow")
             {
-                VolumeOutput.WarnOfNamesakes(made);
+                VolumeOutput.WarnOfNamesakes(created);
             }
         });
         return command;
@@ -111,13 +111,13 @@ static class TemplateVerbs
         {
             await SourceFile.CheckAsync(address.LocalPath, isRaw: asked.Format == "raw", stop);
         }
-        var made = await pool.AskAsync(asked);
-        VolumeOutput.PrintOne(made, parsed.GetValue(json));
-        var namesakes = await Task.WhenAll((made.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
+        var created = await pool.AskAsync(asked);
+        VolumeOutput.PrintOne(created, parsed.GetValue(json));
+        var namesakes = await Task.WhenAll((created.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
         // Templates may share an alias, which then refers to the newest one.
         if (Array.Exists(namesakes, other => other.Role != "template"))
         {
-            VolumeOutput.WarnOfNamesakes(made);
+            VolumeOutput.WarnOfNamesakes(created);
         }
     }
 

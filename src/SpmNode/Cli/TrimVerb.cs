@@ -18,7 +18,7 @@ static class TrimVerb
             {
                 throw Refusal.Unsupported($"the free space on {string.Join(", ", devices)} was not trimmed: no support for discard.");
             }
-            Output.Say(asJson, all, $"trimmed {SizeText.Format(all.Bytes)}");
+            Output.Print(asJson, all, $"trimmed {SizeText.Format(all.Bytes)}");
         });
         return command;
     }

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Cli;
 static class UsageErrors
 {
     /// <returns>The exit code.</returns>
-    public static int Tell(ParseResult parsed)
+    public static int Report(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [] or ["help"])
@@ -21,18 +21,18 @@ static class UsageErrors
             return asked ? 0 : 2;
         }
         var verb = NameOf(parsed.CommandResult);
-        var said = parsed.Errors.Select(error => Explain(error, parsed)).Distinct().ToList();
+        var messages = parsed.Errors.Select(error => Explain(error, parsed)).Distinct().ToList();
         // An unknown subcommand also causes a "missing command" error; report only the cause.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
         {
-            said = [$"unknown command '{verb} {unknown}'.{Meant(unknown, command.Subcommands.Select(one => one.Name))}"];
+            messages = [$"unknown command '{verb} {unknown}'.{Suggestion(unknown, command.Subcommands.Select(one => one.Name))}"];
         }
-        return Failures.Tell($"{string.Join('\n', said)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
+        return Failures.Report($"{string.Join('\n', messages)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }
 
     /// <summary>Reports an unknown option that the parser has accepted as an argument, such as a disk name.</summary>
     /// <returns>The exit code; null if there is no such option.</returns>
-    public static int? TellOptionAsName(ParseResult parsed)
+    public static int? ReportOptionAsName(ParseResult parsed)
     {
         // Skip everything after '--', and the arguments of a program to be run, which has its own options.
         var options = parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
@@ -44,8 +44,8 @@ static class UsageErrors
             return null;
         }
         var (verb, known) = (NameOf(parsed.CommandResult), parsed.CommandResult.Command.Options.Select(one => one.Name));
-        return Failures.Tell(
-            $"'{verb}' has no option '{unknown}'.{Meant(unknown, known)} If that is a name, put '--' before it.\nTry: {verb} --help",
+        return Failures.Report(
+            $"'{verb}' has no option '{unknown}'.{Suggestion(unknown, known)} If that is a name, put '--' before it.\nTry: {verb} --help",
             nameof(RefusalCode.Invalid));
     }
 
@@ -61,10 +61,10 @@ static class UsageErrors
             return $"{option.Name} takes {expected}, not '{value}': {option.Description}.";
         }
         var unknown = parsed.UnmatchedTokens.FirstOrDefault(token => token.StartsWith('-') && error.Message.Contains($"'{token}'", StringComparison.Ordinal));
-        return unknown is null ? error.Message : error.Message + Meant(unknown, parsed.CommandResult.Command.Options.Select(one => one.Name));
+        return unknown is null ? error.Message : error.Message + Suggestion(unknown, parsed.CommandResult.Command.Options.Select(one => one.Name));
     }
 
-    static string Meant(string typed, IEnumerable<string> known) => NearWord.Find(typed, known) is { } near ? $" Did you mean '{near}'?" : "";
+    static string Suggestion(string typed, IEnumerable<string> known) => NearWord.Find(typed, known) is { } near ? $" Did you mean '{near}'?" : "";
 
     /// <returns>A description of the expected type, or null if the value's type is not the problem.</returns>
     static string? Expected(Type type, string value) => (Nullable.GetUnderlyingType(type) ?? type) switch

@@ -37,13 +37,13 @@ static class VolumeVerbs
         Extend(),
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
         {
-            var (zero, tell) = (parsed.GetValue(wipe), parsed.GetValue(discard));
+            var (zero, discards) = (parsed.GetValue(wipe), parsed.GetValue(discard));
             var snapshots = parsed.GetValue(json) ? [] : await SnapshotVerbs.BelowAsync(pool, parsed.GetValue(reference)!);
-            var asked = new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, tell, parsed.GetValue(withSnapshots));
-            var deleted = await Named(id, () => TerminalProgress.RunAsync(
-                "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || tell),
+            var asked = new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, discards, parsed.GetValue(withSnapshots));
+            var deleted = await WithRetryHint(id, () => TerminalProgress.RunAsync(
+                "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || discards),
                 progress => pool.AskAsync(asked, progress)));
-            Say(parsed, deleted, $"deleted {Typed(parsed, deleted.Volume)}, {SizeText.Format(deleted.FreedBytes)} freed");
+            Print(parsed, deleted, $"deleted {Typed(parsed, deleted.Volume)}, {SizeText.Format(deleted.FreedBytes)} freed");
             await SnapshotVerbs.ReportKeptAsync(pool, snapshots, asked.WithSnapshots);
             foreach (var device in deleted.NotDiscarded ?? [])
             {
@@ -57,20 +57,20 @@ static class VolumeVerbs
         AttachmentVerbs.Attach(),
         AttachmentVerbs.Detach(),
         Change("reduce", "Release the space beyond the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
-            volume => $"{Called(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
+            volume => $"{DisplayName(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
         CompactVerb.Create(),
         Resize(),
-        Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.Share(),
-            volume => $"{Called(volume)} is a template; 'spm volume create --parent {volume.Volume}' creates a disk from it"),
-        Change("rename", "Change the alias of a volume.", [newAlias], parsed => new VolumeChange.Describe(parsed.GetValue(newAlias)!),
+        Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.MakeTemplate(),
+            volume => $"{DisplayName(volume)} is a template; 'spm volume create --parent {volume.Volume}' creates a disk from it"),
+        Change("rename", "Change the alias of a volume.", [newAlias], parsed => new VolumeChange.Rename(parsed.GetValue(newAlias)!),
             volume => $"renamed {volume.Volume} to '{volume.Alias}'"),
         Change("merge", "Merge a volume into its parent and delete it.", [], parsed => new VolumeChange.Merge { Request = Request(parsed) },
-            volume => volume.State == "merged" ? $"{volume.Volume} is merged" : $"merged into {Called(volume)}", MergeVerbs.Options),
+            volume => volume.State == "merged" ? $"{volume.Volume} is merged" : $"merged into {DisplayName(volume)}", MergeVerbs.Options),
         Change("collapse", "Merge a volume and its parents into the base of the chain. "
             + "A volume created with --now receives a full copy of its template.",
             [], parsed => new VolumeChange.Collapse { Request = Request(parsed) },
-            volume => volume.Parent is not null ? $"{Called(volume)} no longer depends on its template"
-                : $"collapsed into {Called(volume)}", MergeVerbs.Options),
+            volume => volume.Parent is not null ? $"{DisplayName(volume)} no longer depends on its template"
+                : $"collapsed into {DisplayName(volume)}", MergeVerbs.Options),
         Set(),
     };
 
@@ -93,12 +93,12 @@ static class VolumeVerbs
     };
     static readonly Argument<string> newAlias = new("alias") { Description = "the new alias" };
 
-    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> say, params Option[] options) =>
+    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> describe, params Option[] options) =>
         Verb(name, what, [reference, .. more], writes: true, parsed => read(parsed) with { ExpectedGeneration = parsed.GetValue(generation) }, async (pool, parsed, change, stop) =>
         {
             change = change with { Volume = parsed.GetValue(reference)! };
             var volume = await (change.IsMerge ? MergeVerbs.RunAsync(pool, parsed, change, parsed.GetValue(json), stop) : pool.AskAsync(change));
-            Say(parsed, volume, say(volume));
+            Print(parsed, volume, describe(volume));
             VolumeOutput.WarnOfNamesakes(volume);
         }, [generation, .. options]);
 
@@ -124,17 +124,17 @@ static class VolumeVerbs
         "resize", "Increase the virtual size of a thin volume.",
             [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size, stop) =>
         {
-            var (volume, bytes) = await SettleAsync(pool, parsed, size, now => now.VirtualSizeBytes);
+            var (volume, bytes) = await ResolveSizeAsync(pool, parsed, size, now => now.VirtualSizeBytes);
             var changed = await RunningGuest.TryChangeAsync((pool as NodeClient)?.Address, new GuestWork.Resize(bytes, parsed.GetValue(generation)) { Disks = [volume] }, parsed.GetValue(json), stop)
                 ?? await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
-            Say(parsed, changed, $"the virtual size of {Called(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
+            Print(parsed, changed, $"the virtual size of {DisplayName(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
         }, generation);
 
     /// <summary>Resolves an increment to an absolute size. Requests carry absolute sizes so that they can safely be repeated.</summary>
-    static async Task<(string Volume, long Bytes)> SettleAsync(IStoragePool pool, ParseResult parsed, SizeChange size, Func<VolumeReply, long> present)
+    static async Task<(string Volume, long Bytes)> ResolveSizeAsync(IStoragePool pool, ParseResult parsed, SizeChange size, Func<VolumeReply, long> present)
     {
         var volume = parsed.GetValue(reference)!;
-        if (!size.IsMore)
+        if (!size.IsIncrement)
         {
             return (volume, size.Bytes);
         }
@@ -161,12 +161,12 @@ static class VolumeVerbs
             Description = "increment the generation, so that requests that specify the old one are refused",
         };
         return Verb("set", "Change a volume's description, legality or generation.", [reference], writes: true,
-            parsed => new VolumeChange.Set(parsed.GetValue(description), parsed.GetValue(legality), parsed.GetValue(next), parsed.GetValue(reset) is { } wish ? wish == "on" : null) { ExpectedGeneration = parsed.GetValue(generation) },
+            parsed => new VolumeChange.Set(parsed.GetValue(description), parsed.GetValue(legality), parsed.GetValue(next), parsed.GetValue(reset) is { } mode ? mode == "on" : null) { ExpectedGeneration = parsed.GetValue(generation) },
             async (pool, parsed, change) =>
             {
                 var volume = await pool.AskAsync(change with { Volume = parsed.GetValue(reference)! });
-                Say(parsed, volume, volume.Resets == true ? $"{Called(volume)} is reset on each activation"
-                    : $"{Called(volume)} is {volume.Legality}, generation {volume.Generation}");
+                Print(parsed, volume, volume.Resets == true ? $"{DisplayName(volume)} is reset on each activation"
+                    : $"{DisplayName(volume)} is {volume.Legality}, generation {volume.Generation}");
             }, description, legality, next, reset, generation);
     }
 
@@ -252,23 +252,23 @@ static class VolumeVerbs
             {
                 await (across?.ReplicateAsync(origin) ?? TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop));
             }
-            var made = await Named(asked.Request!, () => across is not null && asked.Source is not null ? across.CopyAsync(asked)
+            var created = await WithRetryHint(asked.Request!, () => across is not null && asked.Source is not null ? across.CopyAsync(asked)
                 : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
                     asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
-            if (asked.Flat && made.Flat != true)
+            if (asked.Flat && created.Flat != true)
             {
-                throw await EarlierSpm.RefusalAsync(pool, $"has no flat volumes and created {made.Volume} as an ordinary one");
+                throw await EarlierSpm.RefusalAsync(pool, $"has no flat volumes and created {created.Volume} as an ordinary one");
             }
             if (parsed.GetValue(count) is { } all)
             {
                 // The first volume has shown that the request is valid; create the rest concurrently.
                 var more = await Task.WhenAll(Enumerable.Range(2, all - 1).Select(number => pool.AskAsync(Numbered(asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() }, name: parsed.GetValue(alias) ?? parsed.GetValue(name), number), null, stop)));
-                VolumeOutput.Print([made, .. more], asJson);
+                VolumeOutput.Print([created, .. more], asJson);
                 return;
             }
-            Output.Say(asJson, made, PlainText.Line($"volume {made.Volume}{(made.Alias is { } named ? $" ('{named}')" : "")} created: "
-                + $"{made.Format}, {SizeText.Format(made.VirtualSizeBytes)}, {SizeText.Format(made.AllocatedBytes)} allocated"));
-            VolumeOutput.WarnOfNamesakes(made);
+            Output.Print(asJson, created, PlainText.Line($"volume {created.Volume}{(created.Alias is { } named ? $" ('{named}')" : "")} created: "
+                + $"{created.Format}, {SizeText.Format(created.VirtualSizeBytes)}, {SizeText.Format(created.AllocatedBytes)} allocated"));
+            VolumeOutput.WarnOfNamesakes(created);
         }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request);
     }
 
@@ -307,15 +307,15 @@ static class VolumeVerbs
         return Verb("extend", "Allocate more space to a volume.", [reference, size], writes: true, parsed =>
         {
             var wanted = Sizes.ParseChange(parsed.GetValue(size)!);
-            return !wanted.IsMore || parsed.GetValue(request) is null ? wanted
+            return !wanted.IsIncrement || parsed.GetValue(request) is null ? wanted
                 : throw Refusal.Invalid($"--request repeats a request, but '{parsed.GetValue(size)}' would be added a second time. Specify "
                     + "the absolute target size.");
         }, async (pool, parsed, wanted) =>
         {
-            var (volume, bytes) = await SettleAsync(pool, parsed, wanted, now => now.Format == "raw" ? now.VirtualSizeBytes : now.AllocatedBytes);
+            var (volume, bytes) = await ResolveSizeAsync(pool, parsed, wanted, now => now.Format == "raw" ? now.VirtualSizeBytes : now.AllocatedBytes);
             var id = Request(parsed);
-            var reply = await Named(wanted.IsMore ? $"{id} with the size {bytes}" : id, () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
-            Say(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
+            var reply = await WithRetryHint(wanted.IsIncrement ? $"{id} with the size {bytes}" : id, () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
+            Print(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
                 + $"{SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows on demand" : "")}");
         }, request);
     }
@@ -332,7 +332,7 @@ static class VolumeVerbs
     static string Request(ParseResult parsed) => parsed.GetValue(request) ?? ids.Next();
 
     /// <summary>R24: if a request's outcome is unknown, adds its id to the error so that the user can repeat it safely.</summary>
-    static async Task<T> Named<T>(string id, Func<Task<T>> ask)
+    static async Task<T> WithRetryHint<T>(string id, Func<Task<T>> ask)
     {
         try
         {
@@ -389,10 +389,10 @@ static class VolumeVerbs
     }
 
     /// <summary>Names a volume in a message, by alias and UUID.</summary>
-    static string Called(VolumeReply volume) => volume.Alias is { } alias ? $"'{alias}' ({volume.Volume})" : volume.Volume;
+    static string DisplayName(VolumeReply volume) => volume.Alias is { } alias ? $"'{alias}' ({volume.Volume})" : volume.Volume;
 
-    /// <summary>Like <see cref="Called"/>, for replies without an alias: uses the name that the user typed.</summary>
+    /// <summary>Like <see cref="DisplayName"/>, for replies without an alias: uses the name that the user typed.</summary>
     static string Typed(ParseResult parsed, string volume) => parsed.GetValue(reference) is { } typed && !volume.StartsWith(typed, StringComparison.OrdinalIgnoreCase) ? $"'{typed}' ({volume})" : volume;
 
-    static void Say<T>(ParseResult parsed, T reply, string sentence) => Output.Say(parsed.GetValue(json), reply, sentence);
+    static void Print<T>(ParseResult parsed, T reply, string sentence) => Output.Print(parsed.GetValue(json), reply, sentence);
 }

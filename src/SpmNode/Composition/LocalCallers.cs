@@ -13,7 +13,7 @@ namespace OvirtSpm.SpmNode.Composition;
 /// <param name="hasGroup">The node's Unix socket is accessible to a group.</param>
 sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeProvider clock) : ICallers
 {
-    const int MostLooks = 9;
+    const int MaxRetries = 9;
 
     static readonly Caller elsewhere = new(Role.None, "a program on another machine");
 
@@ -25,9 +25,9 @@ sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeP
         try
         {
             return connection.AddressFamily == AddressFamily.Unix ? Of(SocketOwner.OfUnix(connection), isLocalSocket: true)
-                : isOpen ? Caller.Anybody
+                : isOpen ? Caller.Anonymous
                 : Locality.IsElsewhere(connection) ? elsewhere
-                : isLoopbackOpen ? Caller.Anybody
+                : isLoopbackOpen ? Caller.Anonymous
                 : await OwnerAsync((IPEndPoint)connection.RemoteEndPoint!, (IPEndPoint)connection.LocalEndPoint!) is { } owner ? Of(owner, isLocalSocket: false)
                 : null;
         }
@@ -43,17 +43,17 @@ sealed class LocalCallers(bool isOpen, bool isLoopbackOpen, bool hasGroup, TimeP
     /// </summary>
     async ValueTask<uint?> OwnerAsync(IPEndPoint client, IPEndPoint server)
     {
-        for (var look = 0; ; look++)
+        for (var attempt = 0; ; attempt++)
         {
             if (OwnerOf(client, server) is { } owner)
             {
                 return owner;
             }
-            if (look == MostLooks)
+            if (attempt == MaxRetries)
             {
                 return null;
             }
-            await Task.Delay(TimeSpan.FromMilliseconds(1 << look), clock);
+            await Task.Delay(TimeSpan.FromMilliseconds(1 << attempt), clock);
         }
     }
 

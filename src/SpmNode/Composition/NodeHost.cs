@@ -21,7 +21,7 @@ static class NodeHost
     /// How long requests in progress may continue after the host id is released. A client that is waiting for a task then has to use
     /// another node.
     /// </summary>
-    static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(30);
 
     /// <param name="find">Locates the node's domain.</param>
     public static async Task<int> RunAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find, CancellationToken stop)
@@ -46,7 +46,7 @@ static class NodeHost
         {
             return await RunAsync(options, find, [], log, stop);
         }
-        for (var taken = new HashSet<int>(); ; log.Say($"host id {options.HostId} was just taken by another host; looking for another one"))
+        for (var taken = new HashSet<int>(); ; log.Info($"host id {options.HostId} was just taken by another host; looking for another one"))
         {
             try
             {
@@ -65,7 +65,7 @@ static class NodeHost
         NodeOptions options, Func<DomainAddress, DomainPlace> find, HashSet<int> taken, ILogger log, CancellationToken stop)
     {
         Directory.CreateDirectory(options.State);
-        using var twin = LockState(options.State);
+        using var stateLock = LockState(options.State);
         var service = new ServiceStatus(new SystemdNotifier(), log);
         using var readiness = service.LimitStartup(TimeProvider.System);
         if (!await service.AwaitAsync(() => WhyMissing(() => find(options.Domain())), stop))
@@ -106,9 +106,9 @@ static class NodeHost
         BackgroundLoop[] loops =
         [
             .. domain.Background,
-            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", StartupMemory.GiveBackAsync),
+            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", StartupMemory.ReleaseAsync),
         ];
-        using var life = new NodeLife(
+        using var lifetime = new NodeLifetime(
             () =>
             {
                 WriteUrl(options.State, url, log);
@@ -116,10 +116,10 @@ static class NodeHost
                     listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
-            [.. loops.Select(loop => (Func<CancellationToken, Task>)loop.RunAsync)], ClientPatience);
+            [.. loops.Select(loop => (Func<CancellationToken, Task>)loop.RunAsync)], ClientTimeout);
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
         var peers = domain.Peers;
-        await using var app = ApiServer.Build(listener, domain.Service, life, new ApiDoors(
+        await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
             NodeLog.OpenAudit(), peers?.Others) { Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath) });
@@ -131,7 +131,7 @@ static class NodeHost
         using var stopping = app.Lifetime.ApplicationStopping.Register(service.Stopping);
         try
         {
-            await life.RunAsync(app, stop);
+            await lifetime.RunAsync(app, stop);
         }
         finally
         {

@@ -8,13 +8,13 @@ namespace OvirtSpm.SpmNode.Composition;
 /// <summary>Reports the node's state to systemd if it runs as a <c>Type=notify</c> service; otherwise does nothing.</summary>
 sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
 {
-    static readonly TimeSpan Pace = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>With the default timeouts, joining takes 20 s, or 50 s after a host crash.</summary>
     static readonly TimeSpan StorageLimit = TimeSpan.FromSeconds(30), JoinLimit = TimeSpan.FromSeconds(90);
 
     ITimer? limit;
-    bool isUnheard;
+    bool hasWarned;
     volatile bool hasStorage, isReady;
 
     /// <summary>R47: reports readiness after a bounded wait. It uses a timer, because opening the storage may hang.</summary>
@@ -43,10 +43,10 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
     public void Ready()
     {
         isReady = true;
-        Tell(ServiceState.Ready);
+        Notify(ServiceState.Ready);
     }
 
-    public void Stopping() => Tell(ServiceState.Stopping);
+    public void Stopping() => Notify(ServiceState.Stopping);
 
     /// <summary>
     /// Under systemd, waits for the storage: at boot, the service may start before its LUN or multipathd is ready. A manually started node
@@ -61,9 +61,9 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
             if (now != last)
             {
                 log.Warn($"the node is waiting for its LUN and starts when it appears: {now}");
-                Tell(new ServiceState($"STATUS=waiting for its LUN: {now}"));
+                Notify(new ServiceState($"STATUS=waiting for its LUN: {now}"));
             }
-            await Task.Delay(Pace, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested)
             {
                 return false;
@@ -82,9 +82,9 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
             var line = Line(node);
             if (line != last)
             {
-                Tell(new ServiceState($"STATUS={last = line}"));
+                Notify(new ServiceState($"STATUS={last = line}"));
             }
-            await Task.Delay(Pace, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -92,19 +92,19 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
     /// Only warns on failure: in a chroot or container, NOTIFY_SOCKET may be set without a socket, and the node must keep serving its
     /// guests.
     /// </summary>
-    void Tell(ServiceState state)
+    void Notify(ServiceState state)
     {
         try
         {
             systemd.Notify(state);
         }
-        catch (Exception unheard) when (unheard is SocketException or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (failed is SocketException or IOException or UnauthorizedAccessException)
         {
-            if (!isUnheard)
+            if (!hasWarned)
             {
-                log.Warn($"cannot report this node's status to systemd: {unheard.Message} (NOTIFY_SOCKET)");
+                log.Warn($"cannot report this node's status to systemd: {failed.Message} (NOTIFY_SOCKET)");
             }
-            isUnheard = true;
+            hasWarned = true;
         }
     }
 

@@ -10,7 +10,7 @@ static class StartupMemory
     /// <summary>By this time, the code that a node runs routinely has been compiled.</summary>
     static readonly TimeSpan Settled = TimeSpan.FromSeconds(25);
 
-    public static async Task GiveBackAsync(CancellationToken stop)
+    public static async Task ReleaseAsync(CancellationToken stop)
     {
         await Task.Delay(Settled, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (stop.IsCancellationRequested)

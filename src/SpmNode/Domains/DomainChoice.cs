@@ -5,7 +5,7 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
 {
     bool OnlyReads => command.Name is "volume info" or "volume check" or "volume measure" or "snapshot list" && !command.Has("--print");
 
-    public async Task<(TypedCommand Command, DomainRoute Route)> MakeAsync() =>
+    public async Task<(TypedCommand Command, DomainRoute Route)> ChooseAsync() =>
         command.Name is "volume create" or "volume import" ? await PlaceAsync()
         : command.Name is "volume restore" && route.Chosen is null ? (command, route with { Chosen = route.All[0], IsProvisional = true })
         : (command, route with { Chosen = route.Chosen ?? await FindAsync() ?? route.All[0] });

@@ -22,7 +22,7 @@ static class DomainList
             {
                 Print(rows);
             }
-            return TellSilent(rows);
+            return ReportUnavailable(rows);
         });
         return command;
     }
@@ -44,7 +44,7 @@ static class DomainList
             var reply = JsonSerializer.SerializeToNode(rows[0].Status, WireJson.Options) ?? new JsonObject();
             reply["domains"] = JsonSerializer.SerializeToNode(rows, WireJson.Options);
             Output.WriteJson(reply);
-            return TellSilent(rows);
+            return ReportUnavailable(rows);
         }
         Print(rows);
         foreach (var same in rows.SelectMany(row => (row.Status?.Warnings ?? []).Select(text => (row.Name, Text: text)))
@@ -52,7 +52,7 @@ static class DomainList
         {
             Console.Out.WriteLine(PlainText.Line($"warning ({string.Join(", ", same)}): {same.Key}"));
         }
-        return TellSilent(rows);
+        return ReportUnavailable(rows);
     }
 
     /// <remarks>A node has its status in memory, so only reading the domain shows that its storage hangs.</remarks>
@@ -84,8 +84,8 @@ static class DomainList
 
     static string Size(long? bytes) => bytes is { } known ? SizeText.Format(known) : "";
 
-    static int TellSilent(List<Row> rows) =>
-        rows.Max(row => row.Error is null ? 0 : Failures.Tell($"domain '{row.Name}': {row.Error}", nameof(RefusalCode.Unavailable)));
+    static int ReportUnavailable(List<Row> rows) =>
+        rows.Max(row => row.Error is null ? 0 : Failures.Report($"domain '{row.Name}': {row.Error}", nameof(RefusalCode.Unavailable)));
 
     sealed record Row(string Name, bool Home, string State, string? Location, DomainReply? Domain, StatusReply? Status, string? Error);
 }

@@ -35,7 +35,7 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All)
         {
             return new([.. (await host.DomainsAsync()).Select(one => new DomainNode(one.Name, gateway + DomainPath.Prefix + one.Name))]);
         }
-        catch (Refusal plain) when (plain.IsUnknownThere)
+        catch (Refusal plain) when (plain.IsUnknownRoute)
         {
             return null;
         }

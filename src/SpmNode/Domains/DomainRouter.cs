@@ -59,7 +59,7 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
         {
             return exitCode;
         }
-        (command, route) = await new DomainChoice(command, route).MakeAsync();
+        (command, route) = await new DomainChoice(command, route).ChooseAsync();
         DomainRoute.Current = route;
         command = IsName(target, host) ? command.With("--to-domain", null).With("--to-url", route.Get(target!).Url) : command;
         return await invoke(command.At(route.Chosen!));

@@ -9,7 +9,7 @@ static class DrainPlan
     /// <param name="targets">Each with the volumes that it has.</param>
     /// <returns>The disks, the largest first, and then the templates.</returns>
     /// <exception cref="Refusal">They do not fit.</exception>
-    public static List<DrainStep> Make(IReadOnlyList<VolumeReply> volumes, IEnumerable<(Placement Domain, HashSet<string> Has)> targets)
+    public static List<DrainStep> Build(IReadOnlyList<VolumeReply> volumes, IEnumerable<(Placement Domain, HashSet<string> Has)> targets)
     {
         var left = targets.ToDictionary(target => target.Domain.Node);
         var byUuid = volumes.DistinctBy(volume => volume.Volume).ToDictionary(volume => volume.Volume);

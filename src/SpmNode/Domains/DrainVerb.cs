@@ -36,7 +36,7 @@ sealed class DrainVerb(DomainNode source, long bytesPerSecond, bool asJson, Canc
         var targets = await Task.WhenAll((await TargetsAsync(candidates)).Select(async target =>
             (Domain: target, Volumes: await AskAsync(target.Node, new ListVolumesRequest()))));
         var volumes = await AskAsync(source, new ListVolumesRequest());
-        var steps = DrainPlan.Make(volumes, targets.Select(one => (one.Domain, one.Volumes.Select(volume => volume.Volume).ToHashSet())));
+        var steps = DrainPlan.Build(volumes, targets.Select(one => (one.Domain, one.Volumes.Select(volume => volume.Volume).ToHashSet())));
         await using var node = TokenClient.OfUser(source.Url);
         await SpaceVerb.ChangeAsync(node, new SpaceRequest(State: "closed"));
         // An interrupted move may have removed a disk here before its copy became usable.
@@ -48,9 +48,9 @@ sealed class DrainVerb(DomainNode source, long bytesPerSecond, bool asJson, Canc
             await RunAsync(step);
         }
         var left = (await AskAsync(source, new ListVolumesRequest())).Count;
-        Output.Say(asJson, new { Volumes = outcomes, Left = left }, left > 0 ? $"domain '{source.Name}' is closed"
+        Output.Print(asJson, new { Volumes = outcomes, Left = left }, left > 0 ? $"domain '{source.Name}' is closed"
             : $"domain '{source.Name}' is closed and empty. Remove it from each host with 'spm domain detach {source.Name}'");
-        return left == 0 && outcomes.TrueForAll(outcome => outcome.Error is null) ? 0 : Failures.Tell(
+        return left == 0 && outcomes.TrueForAll(outcome => outcome.Error is null) ? 0 : Failures.Report(
             $"the drain is incomplete; volumes left in '{source.Name}': {left}. Fix the causes, and repeat the command.",
             nameof(RefusalCode.Conflict));
     }

@@ -75,7 +75,7 @@ static class EveryDomain
         // Ignore "not found" and "unsupported" if another domain succeeded: not every domain has every host or supports every list.
         var failed = answers.Where(one => one.Failure is { } why
             && (results is [] || why.Code is not (RefusalCode.NotFound or RefusalCode.Unsupported))).ToList();
-        return failed.Select(one => Failures.Tell($"domain '{one.Domain.Name}': {one.Failure!.Message}", $"{one.Failure.Code}"))
+        return failed.Select(one => Failures.Report($"domain '{one.Domain.Name}': {one.Failure!.Message}", $"{one.Failure.Code}"))
             .Concat(answers.Select(one => one.Value?.ExitCode ?? 0)).Max();
     }
 

@@ -34,7 +34,7 @@ static class GatewayHost
         access.Load();
         await using var app = Build(listener, home.Options, url, nodes, access);
         await app.StartAsync(stop);
-        log.Say($"gateway of {string.Join(", ", nodes.Domains.All.Select(domain => domain.Name))} at {listener.LocalEndPoint}");
+        log.Info($"gateway of {string.Join(", ", nodes.Domains.All.Select(domain => domain.Name))} at {listener.LocalEndPoint}");
         new ServiceStatus(new SystemdNotifier(), log).Ready();
         var (serving, refreshing) = (app.WaitForShutdownAsync(stop), access.RunAsync(app.Lifetime.ApplicationStopping));
         // Exit if the refresh loop fails, or revoked tokens would stay valid.

@@ -47,7 +47,7 @@ static class GatewayRoutes
         var relaying = nodes.RelayAsync(http);
         while (HttpMethods.IsGet(http.Request.Method) && await Task.WhenAny(relaying, Task.Delay(TokenCheckEvery)) != relaying)
         {
-            if (!await PageRoutes.MayLookAsync(http, access))
+            if (!await PageRoutes.MayViewAsync(http, access))
             {
                 http.Abort();
             }

@@ -20,9 +20,9 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
     volatile Known? known;
     string? saved;
 
-    public SslStreamCertificateContext? Shown => instead?.Context ?? Signed;
+    public SslStreamCertificateContext? WebCertificate => instead?.Context ?? PoolCertificate;
 
-    public SslStreamCertificateContext? Signed => known?.Signed;
+    public SslStreamCertificateContext? PoolCertificate => known?.Signed;
 
     public string? Key => null;
 

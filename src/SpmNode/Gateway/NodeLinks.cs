@@ -45,7 +45,7 @@ sealed class NodeLinks : IDisposable
         using var request = HttpRelay.RequestOf(
             context, At(isComplete ? target : $"/v1{target}"), CallerOf(context), hasBody ? new StreamContent(context.Request.Body) : null);
         using var response = await SendAsync(domain, request, context.RequestAborted);
-        Audit.Leave(context);
+        Audit.Suppress(context);
         if (response.Headers.Location is { OriginalString: ['/', ..] path })
         {
             response.Headers.Location = new Uri(prefix + path, UriKind.Relative);

@@ -193,7 +193,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             await node.ImportAsync(step);
             var alias = Enumerable.Range(1, all.Count + 1).Select(number => AliasOf(target) + (number > 1 ? $"-{number}" : ""))
                 .First(name => all.All(other => other.Alias != name));
-            await node.AskAsync(new VolumeChange.Describe(alias) { Volume = copy.Volume });
+            await node.AskAsync(new VolumeChange.Rename(alias) { Volume = copy.Volume });
             // Repeat the step, because the path in the definition depends on the alias.
             await node.ImportAsync(step);
             imported.Add(new ImportedDisk(target, copy.Volume, alias, disks.Find(disk => disk.Target == target)?.Path));

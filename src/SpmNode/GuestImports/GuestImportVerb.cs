@@ -28,7 +28,7 @@ static class GuestImportVerb
             var lines = disks
                 .Select(disk => $"{disk.Target} is now the disk '{disk.Alias}'{(disk.From is { } old ? $"; {old} was kept" : "")}")
                 .DefaultIfEmpty($"domain '{domain.Name}' has no local disks to import");
-            Output.Say(asJson, new { Guest = domain.Name, Disks = disks }, string.Join('\n', lines.Select(line => PlainText.Line(line))));
+            Output.Print(asJson, new { Guest = domain.Name, Disks = disks }, string.Join('\n', lines.Select(line => PlainText.Line(line))));
         });
         return command;
     }

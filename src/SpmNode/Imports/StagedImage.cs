@@ -50,7 +50,7 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
                 + "Download the image, and import the file.");
         }
         var (path, declared) = await ExtractAsync(fetch.IsNeeded ? await FetchAsync(stop) : name, stop);
-        var source = await ImageSource.OpenStillAsync(name, declared, ImageFile.Open(path));
+        var source = await ImageSource.OpenLockedAsync(name, declared, ImageFile.Open(path));
         if (fetch.HasChanged)
         {
             source.Dispose();

@@ -213,10 +213,10 @@ static class NodeSettings
         {
             throw Refusal.Invalid($"'{options.Listen}' is not ADDRESS:PORT, for example 127.0.0.1:7400.");
         }
-        if (options.AdvertiseUrl is { } told
-            && !(Uri.TryCreate(told, UriKind.Absolute, out var address) && address.Scheme is "http" or "https"))
+        if (options.AdvertiseUrl is { } advertised
+            && !(Uri.TryCreate(advertised, UriKind.Absolute, out var address) && address.Scheme is "http" or "https"))
         {
-            throw Refusal.Invalid($"'{told}' is not an address other hosts can use: expected http://HOST:PORT. Correct --advertise.");
+            throw Refusal.Invalid($"'{advertised}' is not an address other hosts can use: expected http://HOST:PORT. Correct --advertise.");
         }
         if (options.AdvertiseUrl is null && (endpoint.Address.Equals(System.Net.IPAddress.Any) || endpoint.Address.Equals(System.Net.IPAddress.IPv6Any)))
         {

@@ -44,7 +44,7 @@ sealed class AttachPlan(
     /// <summary>The nodes that must restart, to hand their port to the gateway or their watchdog device to wdmd.</summary>
     List<HostDomain> Restarted => [.. new[] { host.HasGateway ? null : host.Home, watchdog.Owner }.OfType<HostDomain>().Distinct()];
 
-    public static async Task<AttachPlan> MakeAsync(AttachChoice choice)
+    public static async Task<AttachPlan> CreateAsync(AttachChoice choice)
     {
         var host = HostDomains.Read();
         Check(choice, host);
@@ -55,7 +55,7 @@ sealed class AttachPlan(
         var home = answers[0].Value
             ?? throw Refusal.Unavailable($"domain '{host.Home.Name}' cannot be read: {answers[0].Failure?.Message}");
         var found = choice.Creates ? null : await ReadAsync(address);
-        RefuseTwin(found, attached);
+        RefuseDuplicate(found, attached);
         SetupPlan.RefuseExisting(choice.Creates ? address.Given : null, "Omit --create to attach it");
         var kind = StorageKinds.Named(found?.Kind ?? choice.Kind, address.Given);
         var preparation = await kind.PrepareHostAsync(address.Given, address.SectorSize, choice.Creates);
@@ -143,7 +143,7 @@ sealed class AttachPlan(
             $"{address.Given} did not respond within {StorageTimeout.TotalSeconds:0} s. Check the storage. Nothing was changed.");
     }
 
-    static void RefuseTwin(DomainReply? found, List<(HostDomain Domain, DomainReply? Reply)> attached)
+    static void RefuseDuplicate(DomainReply? found, List<(HostDomain Domain, DomainReply? Reply)> attached)
     {
         if (found is not null && attached.Find(one => (one.Domain.Options.Uuid ?? one.Reply?.Domain) == found.Domain) is ({ } twin, var at))
         {

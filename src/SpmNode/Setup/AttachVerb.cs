@@ -24,7 +24,7 @@ static class AttachVerb
         command.SetAction(async parsed =>
         {
             using var alone = HostServices.Lock();
-            var plan = await AttachPlan.MakeAsync(new AttachChoice(
+            var plan = await AttachPlan.CreateAsync(new AttachChoice(
                 HostDomains.Normalize(parsed.GetValue(name)!), parsed.GetValue(lun), parsed.GetValue(sectorSize), parsed.GetValue(devices)!,
                 parsed.GetValue(create), parsed.GetValue(kind), parsed.GetValue(config), parsed.GetValue(port), parsed.GetValue(watchdog)));
             var asJson = parsed.GetValue(json);
@@ -34,7 +34,7 @@ static class AttachVerb
             }
             var done = parsed.GetValue(yes) || !asJson && Output.Confirm();
             var steps = done ? await plan.RunAsync() : [];
-            Output.Say(asJson, new { Done = done, Config = plan.File, Steps = steps, plan.Next }, !done
+            Output.Print(asJson, new { Done = done, Config = plan.File, Steps = steps, plan.Next }, !done
                 ? "Nothing was done. Use --yes to proceed."
                 : string.Join('\n', ["The domain is attached.", .. steps, plan.Next is { } next ? $"On every other host: {next}" : ""])
                     .TrimEnd());

@@ -22,7 +22,7 @@ static class DetachVerb
             var successor = SuccessorOf(domain, parsed.GetValue(home), host);
             await RefuseInUseAsync(domain, parsed.GetValue(force));
             var steps = Detach(domain, successor, host);
-            Output.Say(parsed.GetValue(json), new { domain.Name, Steps = steps },
+            Output.Print(parsed.GetValue(json), new { domain.Name, Steps = steps },
                 string.Join('\n', [$"Domain '{domain.Name}' is detached from this host.", .. steps]));
         });
         return command;

@@ -77,22 +77,22 @@ sealed record SetupPlan(
     }
 
     /// <summary>Creates the domain if it is new, prepares the host, writes the settings and starts the node's service, if any.</summary>
-    public async Task DoAsync(Action<string> tell)
+    public async Task DoAsync(Action<string> report)
     {
         if (IsNew)
         {
-            var made = await StorageKinds.Named(null, Host.Location).CreateAsync(
+            var created = await StorageKinds.Named(null, Host.Location).CreateAsync(
                 new DomainAddress(Host.Location, Choice.SectorSize),
                 NewDomain.Default(Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
                     with { IsQuickTakeover = Choice.IsQuickTakeover });
-            tell($"created domain {made.Domain}");
+            report($"created domain {created.Domain}");
         }
         Host.Apply();
         Settings.Write(Choice.Config);
-        tell($"wrote {Choice.Config}");
+        report($"wrote {Choice.Config}");
         if (HasUnit)
         {
-            tell("starting the node; it joins the pool within half a minute");
+            report("starting the node; it joins the pool within half a minute");
             NodeUnit.Start();
         }
     }
@@ -117,7 +117,7 @@ sealed record SetupPlan(
     static string Listen(string address)
     {
         var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
-        return endpoint is not null && OwnAddress.IsOwn(endpoint.Address) ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.UsualPort))}"
+        return endpoint is not null && OwnAddress.IsOwn(endpoint.Address) ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.DefaultPort))}"
             : throw Refusal.Invalid($"'{address}' is not an address of this host, which has {string.Join(", ", ThisHost.Addresses())}. "
                 + "Specify one of these, with or without a port (192.0.2.1:7400).");
     }
@@ -143,7 +143,7 @@ sealed record SetupPlan(
     public static async Task<IReadOnlyList<HostRecord>> LivingAsync(IControlArea domain)
     {
         var records = await new HostRecordStore(domain).ReadAllAsync();
-        return [.. (await HostWatch.HeldAsync(domain)).Where(holder => holder.IsBelieved)
+        return [.. (await HostWatch.HeldAsync(domain)).Where(holder => holder.IsReadable)
             .Select(holder =>
                 records[holder.HostId - 1].Reading(holder.Lease!.OwnerGeneration) is HostRecordReading.Usable usable ? usable.Record : null)
             .OfType<HostRecord>().Where(record => record.Host < OfflineHostIds.First)];

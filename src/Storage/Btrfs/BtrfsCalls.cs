@@ -30,12 +30,12 @@ static unsafe class BtrfsCalls
     /// <summary>The inode number of every subvolume's root directory.</summary>
     const ulong SubvolumeInode = 256;
 
-    public static void Create(string path) => Name(SubvolumeCreate, path, 0, $"{path} cannot be created");
+    public static void Create(string path) => CreateNamed(SubvolumeCreate, path, 0, $"{path} cannot be created");
 
     public static void Snapshot(string from, string to)
     {
         using var source = new Folder(from);
-        Name(SnapshotCreate, to, source.Descriptor, $"{from} cannot be snapshotted");
+        CreateNamed(SnapshotCreate, to, source.Descriptor, $"{from} cannot be snapshotted");
     }
 
     /// <returns>False if the path is not a subvolume, contains other subvolumes, or has reached its quota.</returns>
@@ -166,7 +166,7 @@ static unsafe class BtrfsCalls
             $"{path} is not a subvolume");
     }
 
-    static void Name(nuint request, string path, int source, string what)
+    static void CreateNamed(nuint request, string path, int source, string what)
     {
         using var parent = new Folder(Path.GetDirectoryName(path)!);
         var arguments = stackalloc byte[ArgumentBytes];

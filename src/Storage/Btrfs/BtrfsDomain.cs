@@ -22,7 +22,7 @@ static class BtrfsDomain
         {
             throw Refusal.Invalid($"--homes {given}: specify the absolute path of an existing directory.");
         }
-        var later = options.Device is { } device ? await MakeFileSystemAsync(path, device, options.Wipe) : null;
+        var later = options.Device is { } device ? await CreateFileSystemAsync(path, device, options.Wipe) : null;
         if (!Directory.Exists(path))
         {
             throw Refusal.Invalid(
@@ -89,7 +89,7 @@ static class BtrfsDomain
         Directory.Delete(places.Own, recursive: true);
     }
 
-    static async Task<string> MakeFileSystemAsync(string path, string device, bool wipe)
+    static async Task<string> CreateFileSystemAsync(string path, string device, bool wipe)
     {
         DeviceOpening.RefuseUsed(device);
         await (wipe ? Task.CompletedTask : SharedDomainRemains.RefuseAsync(device));
@@ -99,7 +99,7 @@ static class BtrfsDomain
             throw Refusal.Conflict(
                 $"{path} is not empty, and mounting a file system there would hide its contents. Specify a new directory.");
         }
-        var (code, _, complaint) = await HostTool.AskAsync(Package, "mkfs.btrfs", ["-q", .. wipe ? (string[])["-f"] : [], device]);
+        var (code, _, complaint) = await HostTool.CaptureAsync(Package, "mkfs.btrfs", ["-q", .. wipe ? (string[])["-f"] : [], device]);
         if (code != 0)
         {
             throw Refusal.Conflict(complaint.Contains("-f", StringComparison.Ordinal)

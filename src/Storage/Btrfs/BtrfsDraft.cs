@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>A subvolume that is being prepared and is not yet visible as a volume.</summary>
-/// <param name="onLeft">Called after an unpublished draft has been deleted.</param>
-sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Action onLeft) : IVolumeDraft
+/// <param name="onDiscarded">Called after an unpublished draft has been deleted.</param>
+sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Action onDiscarded) : IVolumeDraft
 {
     bool isPublished;
 
@@ -12,9 +12,9 @@ sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Actio
 
     public Task<StoredVolume> PublishAsync() => Task.Run(() =>
     {
-        var told = notes.Content == VolumeContent.Tree && notes.IsTemplate ? notes with { ContentBytes = TreeUsers.SizeOf(Path) } : notes;
-        NotesText.Write($"{place}/{BtrfsPlaces.NotesFile}", told);
-        var published = store.Publish(place, told);
+        var final = notes.Content == VolumeContent.Tree && notes.IsTemplate ? notes with { ContentBytes = TreeUsers.SizeOf(Path) } : notes;
+        NotesText.Write($"{place}/{BtrfsPlaces.NotesFile}", final);
+        var published = store.Publish(place, final);
         isPublished = true;
         return published;
     });
@@ -27,7 +27,7 @@ sealed class BtrfsDraft(BtrfsStore store, string place, VolumeNotes notes, Actio
         if (!isPublished)
         {
             await Task.Run(() => BtrfsTrash.Delete(place));
-            onLeft();
+            onDiscarded();
         }
     }
 }

@@ -90,7 +90,7 @@ sealed class BtrfsStore : ILocalStore
         kept.Keep(template);
     });
 
-    public Task<IVolumeDraft> MakeAsync(VolumeNotes wanted, IProgress<double> progress, CancellationToken stop) => DraftAsync(wanted, draft =>
+    public Task<IVolumeDraft> CreateAsync(VolumeNotes wanted, IProgress<double> progress, CancellationToken stop) => DraftAsync(wanted, draft =>
     {
         BtrfsCalls.Create(draft);
         // A tree is private, because its setuid programs would make any local user root. A disk must be reachable by QEMU, which may run as
@@ -108,7 +108,7 @@ sealed class BtrfsStore : ILocalStore
         RandomAccess.SetLength(disk, wanted.SizeBytes);
         if (wanted.IsWhole)
         {
-            DiskSteps.TakeSpace((int)disk.DangerousGetHandle(), wanted.SizeBytes, progress, stop);
+            DiskSteps.Preallocate((int)disk.DangerousGetHandle(), wanted.SizeBytes, progress, stop);
         }
     });
 
@@ -165,7 +165,7 @@ sealed class BtrfsStore : ILocalStore
         File.Delete($"{places.Uses}/{volume.Uuid}");
         if (entry.IsThere)
         {
-            TakeAway(places.Place(volume.Uuid, entry.Notes.IsTemplate));
+            MoveToTrash(places.Place(volume.Uuid, entry.Notes.IsTemplate));
         }
         File.Delete(places.KnownOf(volume.Uuid));
         entries.TryRemove(volume.Uuid, out _);
@@ -222,7 +222,7 @@ sealed class BtrfsStore : ILocalStore
             {
                 return found;
             }
-            TakeAway(path);
+            MoveToTrash(path);
             return found with { Outcome = "removed", Collected = true };
         }),
     ]);
@@ -246,7 +246,7 @@ sealed class BtrfsStore : ILocalStore
         if (Directory.Exists(place))
         {
             DiskSteps.Exchange(draft, place);
-            TakeAway(draft);
+            MoveToTrash(draft);
         }
         else
         {
@@ -254,7 +254,7 @@ sealed class BtrfsStore : ILocalStore
             if (before is { IsThere: true })
             {
                 // The volume has become a template; remove its old subvolume.
-                TakeAway(places.Place(wanted.Uuid, !wanted.IsTemplate));
+                MoveToTrash(places.Place(wanted.Uuid, !wanted.IsTemplate));
             }
         }
         if (wanted.IsTemplate)
@@ -326,7 +326,7 @@ sealed class BtrfsStore : ILocalStore
         }
         foreach (var draft in Directory.EnumerateFileSystemEntries(places.Drafts))
         {
-            TakeAway(draft);
+            MoveToTrash(draft);
         }
         foreach (var place in Directory.EnumerateDirectories(places.Bases).Where(BtrfsTable.IsVolume))
         {
@@ -336,7 +336,7 @@ sealed class BtrfsStore : ILocalStore
             }
             if (Directory.Exists($"{places.Volumes}/{Path.GetFileName(place)}"))
             {
-                TakeAway($"{places.Volumes}/{Path.GetFileName(place)}");
+                MoveToTrash($"{places.Volumes}/{Path.GetFileName(place)}");
             }
         }
         foreach (var use in Directory.EnumerateFiles(places.Uses).Where(use => !File.ReadAllText(use).EndsWith(boot, StringComparison.Ordinal)))
@@ -346,7 +346,7 @@ sealed class BtrfsStore : ILocalStore
     }
 
     /// <summary>Moves the path to the trash atomically; its space is freed in the background.</summary>
-    void TakeAway(string path)
+    void MoveToTrash(string path)
     {
         if (BtrfsCalls.IsSubvolume(path) && BtrfsCalls.IsReadOnly(path))
         {

@@ -4,7 +4,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Storage.Btrfs;
 
-/// <summary>File and directory operations. All except <see cref="TakeSpace"/> are durable when they return.</summary>
+/// <summary>File and directory operations. All except <see cref="Preallocate"/> are durable when they return.</summary>
 static class DiskSteps
 {
     public static void Move(string from, string to)
@@ -43,7 +43,7 @@ static class DiskSteps
         RandomAccess.FlushToDisk(file);
     }
 
-    public static void TakeSpace(int descriptor, long sizeBytes, IProgress<double> progress, CancellationToken stop)
+    public static void Preallocate(int descriptor, long sizeBytes, IProgress<double> progress, CancellationToken stop)
     {
         const long step = 256L << 20;
         for (var at = 0L; at < sizeBytes; at += step)

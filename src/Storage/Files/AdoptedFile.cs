@@ -50,7 +50,7 @@ sealed class AdoptedFile : IAsyncDisposable
         await term.Share.MoveAsync(path, to);
         path = to;
         // A qcow2 file keeps its length. The call also gives the file to the domain's owner.
-        await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.LookAsync(to))!.SizeBytes);
+        await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.StatAsync(to))!.SizeBytes);
     }
 
     /// <param name="volume">The file's new path in the domain.</param>
@@ -69,7 +69,7 @@ sealed class AdoptedFile : IAsyncDisposable
             throw Refusal.Conflict($"cannot adopt {outside}: a program has it open. Stop that program.");
         }
         isRaw = format == VolumeFormat.Raw;
-        var size = (await term.Share.LookAsync(path))!.SizeBytes;
+        var size = (await term.Share.StatAsync(path))!.SizeBytes;
         if (size == 0)
         {
             throw Refusal.Conflict($"cannot adopt {outside}: it is empty.");

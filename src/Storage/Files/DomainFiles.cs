@@ -21,7 +21,7 @@ static class DomainFiles
     public const string
         Folder = "dom_md", Metadata = Folder + "/metadata", Ids = Folder + "/ids", Leases = Folder + "/leases", ExternalLeases = Folder + "/xleases",
         Inbox = Folder + "/inbox", Outbox = Folder + "/outbox", Spm = Folder + "/spm", Settings = Folder + "/" + PoolSettings.FileName,
-        Workshops = Folder + "/spm.d", Uses = Workshops + "/use", Reserve = Workshops + "/reserve",
+        StagingRoot = Folder + "/spm.d", Uses = StagingRoot + "/use", Reserve = StagingRoot + "/reserve",
         Images = FileCatalogue.Images;
 
     /// <summary>The sanlock files and their required sizes.</summary>
@@ -30,5 +30,5 @@ static class DomainFiles
         (Ids, geometry.AlignBytes), (Leases, (DomainLimits.SpmLeaseSlot + 1) * DomainLimits.AlignmentBytes), (ExternalLeases, SpecialVolumes.ExternalLeases.NominalBytes),
     ];
 
-    public static string Workshop(ulong epoch) => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Workshops}/{epoch}");
+    public static string Staging(ulong epoch) => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{StagingRoot}/{epoch}");
 }

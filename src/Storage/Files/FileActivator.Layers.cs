@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Files;
 sealed partial class FileActivator
 {
     /// <summary>Activates a single layer for writing, even if a live operation has marked it.</summary>
-    public Task OpenAsync(Guid volume) => AloneAsync(async () =>
+    public Task OpenAsync(Guid volume) => ExclusivelyAsync(async () =>
     {
         RefuseWithoutHostId();
         var there = new ActiveFile(await ReadAsync(volume), VolumeUser.Of(membership, volume, VolumeUse.Write));
@@ -24,7 +24,7 @@ sealed partial class FileActivator
         }
     });
 
-    public Task TurnAsync(Guid volume, LayerUse use) => AloneAsync(async () =>
+    public Task TurnAsync(Guid volume, LayerUse use) => ExclusivelyAsync(async () =>
     {
         var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         var onlyReads = use is LayerUse.Below or LayerUse.Yielded;
@@ -54,7 +54,7 @@ sealed partial class FileActivator
     });
 
     /// <param name="formerChild">If set, the volume stays active if it was activated explicitly or has another active child.</param>
-    public Task CloseAsync(Guid volume, Guid? formerChild) => AloneAsync(async () =>
+    public Task CloseAsync(Guid volume, Guid? formerChild) => ExclusivelyAsync(async () =>
     {
         var files = formerChild is not null ? await domain.Storage.VolumesAsync() : null;
         bool HasOtherActiveChild(FileTable table) => active.Keys.Any(other => other != formerChild && table.Find(other)?.Parent == volume);
@@ -72,7 +72,7 @@ sealed partial class FileActivator
 
     async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.VolumesAsync()).File(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
-    async Task AloneAsync(Func<Task> change)
+    async Task ExclusivelyAsync(Func<Task> change)
     {
         await changing.WaitAsync();
         try

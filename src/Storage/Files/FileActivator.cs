@@ -220,7 +220,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     {
         foreach (var there in active.Values)
         {
-            if (await domain.Share.LookAsync(there.File.Path) is { } now && Find(there.Volume) is { } still)
+            if (await domain.Share.StatAsync(there.File.Path) is { } now && Find(there.Volume) is { } still)
             {
                 ImmutableInterlocked.TryUpdate(ref active, still.Volume, still with { File = still.File with { Info = still.File.Info with { AllocatedBytes = now.AllocatedBytes } } }, still);
             }
@@ -279,7 +279,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 || (host.Generation == other.Generation && host.State is HostState.Live or HostState.Unknown or HostState.Unreadable);
             if (isAlive || domain.Storage.IsOpen(volume))
             {
-                var name = KnownHost.Call(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);
+                var name = KnownHost.Label(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);
                 throw Refusal.Conflict(other.Use == VolumeUse.Work
                     ? $"volume {volume.Info.Name} is being changed by {name}; try again when that is done."
                     : isAlive ? $"volume {volume.Info.Name} is active for writing on {name}; deactivate it there first."

@@ -94,7 +94,7 @@ sealed class FileDomain : IControlArea
             }
             var domain = new FileDomain(storage, opened[0], opened[1], opened[2], opened[3]);
             domain.Reading = await SuperblockReading.ReadAsync(domain.Spm, domain.Uuid, share.Path);
-            domain.idsInode = (await share.LookAsync(DomainFiles.Ids))?.Inode ?? 0;
+            domain.idsInode = (await share.StatAsync(DomainFiles.Ids))?.Inode ?? 0;
             return domain;
         }
         catch
@@ -195,7 +195,7 @@ sealed class FileDomain : IControlArea
     /// <summary>R23: checks that the files that this process has open are still valid.</summary>
     /// <returns>The reason why they are not; null if they are.</returns>
     /// <exception cref="IOException">The server does not answer.</exception>
-    public async Task<string?> LookForMoveAsync()
+    public async Task<string?> DetectMoveAsync()
     {
         var sector = new byte[SectorSize];
         try
@@ -209,7 +209,7 @@ sealed class FileDomain : IControlArea
             await again.Window(0, SectorSize).ReadAsync(0, sector);
             return $"the server has dropped this host's locks, because the host was out of contact for too long ({failed.Message})";
         }
-        return await Share.LookAsync(DomainFiles.Ids) is { } now && now.Inode == idsInode ? null
+        return await Share.StatAsync(DomainFiles.Ids) is { } now && now.Inode == idsInode ? null
             : $"{DomainFiles.Ids} is missing or was replaced: the domain was released or copied, or the share is no longer mounted";
     }
 

@@ -32,12 +32,12 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         await parent.RemoveAsync(draft); // left by an interrupted creation
         try
         {
-            foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.Workshops, "/" + DomainFiles.Uses])
+            foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.StagingRoot, "/" + DomainFiles.Uses])
             {
-                await parent.MakeFolderAsync(draft + made);
+                await parent.CreateFolderAsync(draft + made);
             }
-            await parent.MakeFileAsync($"{draft}/{DomainFiles.Inbox}", MailboxBytes);
-            await parent.MakeFileAsync($"{draft}/{DomainFiles.Outbox}", MailboxBytes);
+            await parent.CreateFileAsync($"{draft}/{DomainFiles.Inbox}", MailboxBytes);
+            await parent.CreateFileAsync($"{draft}/{DomainFiles.Outbox}", MailboxBytes);
             await FormatAsync(draft, options);
             await parent.WriteAsync($"{draft}/{DomainFiles.Settings}", SettingsOf(options).ToBytes());
             await parent.WriteAsync($"{draft}/{DomainFiles.Metadata}", Encoding.UTF8.GetBytes(description.ToLines()));
@@ -73,11 +73,11 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         {
             foreach (var (file, bytes) in DomainFiles.OfLeases(geometry).Append((DomainFiles.Spm, SpmLayout.VolumeBytes)))
             {
-                await parent.MakeFileAsync($"{draft}/{file}", bytes);
+                await parent.CreateFileAsync($"{draft}/{file}", bytes);
                 areas.Add(parent.OpenRecords($"{draft}/{file}", readOnly: false, options.SectorSize));
             }
             ILeaseArea Whole(int index) => areas[index].Window(0, areas[index].SizeBytes);
-            await new NewGround(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice)).FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
+            await new NewControlArea(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice)).FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
         }
         finally
         {
@@ -88,12 +88,12 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
     /// <summary>Rejects a duplicate UUID and a domain nested in another; both would be ambiguous.</summary>
     async Task RefuseTakenAsync(Guid domain)
     {
-        if (await parent.LookAsync(DomainFiles.Metadata) is not null)
+        if (await parent.StatAsync(DomainFiles.Metadata) is not null)
         {
             throw Refusal.Conflict($"{parent.Path} is a domain itself. Specify the directory that will contain the new one; "
                 + "a directory can hold several domains.");
         }
-        if (await parent.LookAsync(domain.ToString()) is not null)
+        if (await parent.StatAsync(domain.ToString()) is not null)
         {
             throw Refusal.Conflict($"{parent.Path}/{domain} already exists. Nothing was changed; specify another --uuid.");
         }

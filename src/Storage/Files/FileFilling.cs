@@ -15,7 +15,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
             await ReceiveAsync(wanted, path, arrival, stop);
             return;
         }
-        var bytes = wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : FileSpace.MostBytes(wanted.CapacityBytes);
+        var bytes = wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : FileSpace.MaxBytes(wanted.CapacityBytes);
         using var open = work.Space.OpenNew(wanted.Name, path, bytes);
         var target = new ImageLayer(wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On);
         if (wanted.Format == VolumeFormat.Cow)

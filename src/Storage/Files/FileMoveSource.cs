@@ -11,12 +11,12 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
     /// <summary>Reports each file's length as its size, because a sparse file may extend beyond its allocated size.</summary>
     protected override async Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => await Task.WhenAll(chain.Select(async volume =>
     {
-        var file = await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path)
+        var file = await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path)
             ?? throw Refusal.Conflict($"cannot move volume {volume.Name}: its file is missing.");
         return MovedVolume.Of(volume) with { AllocatedBytes = CowSizes.RoundUp(file.SizeBytes, MovedVolume.FileUnitBytes) };
     }));
 
-    protected override async Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain)
+    protected override async Task<PendingRemoval> BeginRemovalAsync(IReadOnlyList<VolumeInfo> chain)
     {
         var operation = await term.BeginAsync(OperationKind.Remove, Request, chain[0].Uuid);
         try
@@ -25,7 +25,7 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
             await removal.TakeAwayTogetherAsync(chain, draft);
             work.End(operation, OperationOutcome.Done);
             term.InBackground(() => term.Share.RemoveAsync(draft));
-            return new LettingGo(() => Task.CompletedTask, () => { });
+            return new PendingRemoval(() => Task.CompletedTask, () => { });
         }
         finally
         {

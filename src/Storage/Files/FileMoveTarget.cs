@@ -25,7 +25,7 @@ sealed class FileMoveTarget(FileTerm term, FileWork work, FileRemoval removal, F
         }
         if (request is { } id)
         {
-            term.Journal.Later(new JournalRecord.Answered(id, OperationKind.Create, chain[0].Uuid, OperationOutcome.Done));
+            term.Journal.Enqueue(new JournalRecord.Answered(id, OperationKind.Create, chain[0].Uuid, OperationOutcome.Done));
         }
         return work.Find(chain[0].Name);
     }

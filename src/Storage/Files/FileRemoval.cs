@@ -95,7 +95,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
     public async Task TakeAwayAsync(FileVolume file, string draft)
     {
         var what = $"volume {file.Info.Name} was not deleted";
-        using var alone = await term.AloneInFoldersAsync();
+        using var alone = await term.LockFoldersAsync();
         // Remove the links in other directories first; the volume exists until it leaves its own.
         foreach (var folder in file.Folders.Reverse())
         {
@@ -113,7 +113,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
             return;
         }
         var (folder, what) = (files[0].Folders[0], $"volume {chain[0].Name} was not moved");
-        using var alone = await term.AloneInFoldersAsync();
+        using var alone = await term.LockFoldersAsync();
         // The links to a template go with the folder, unless they are its only files.
         var linked = term.Volumes.In(folder).Where(other => other.Uuid == chain[^1].Parent && other.Folders[0] != folder);
         var known = files.Concat(linked).SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
@@ -134,13 +134,13 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         var known = others.Append(file).SelectMany(volume => suffixes.Select(suffix => volume.Info.Name + suffix)).ToHashSet();
         // The whole directory can go if it otherwise contains only links to templates.
         var isFolderGone = folder == file.Folders[0] && others.All(other => other.Folders[0] != folder) && entries.All(entry => entry.Kind == EntryKind.File && known.Contains(entry.Name));
-        if (isFolderGone && await term.Share.LookAsync(draft) is null)
+        if (isFolderGone && await term.Share.StatAsync(draft) is null)
         {
             await term.MoveAsync($"{DomainFiles.Images}/{folder}", draft, what);
         }
         else
         {
-            await term.Share.MakeFolderAsync(draft);
+            await term.Share.CreateFolderAsync(draft);
             // Leave a directory with a volume's name alone: ovirt-spm did not create it.
             var names = suffixes.Select(suffix => file.Info.Name + suffix).Where(name => entries.Any(entry => entry.Name == name && entry.Kind != EntryKind.Folder)).ToList();
             foreach (var name in names)
@@ -152,7 +152,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
                 catch (Refusal refused) when (name != names[0])
                 {
                     // The first rename has deleted the volume, so the cached table is stale. The next term rereads it and removes the rest.
-                    throw term.Unsure(what, new IOException(refused.Message, refused));
+                    throw term.EndAsUnknown(what, new IOException(refused.Message, refused));
                 }
             }
             if (isFolderGone)

@@ -18,7 +18,7 @@ sealed class CreatedRule(FileTerm term, FileRemoval removal, Func<Task> tidy) : 
             await tidy();
             outcome = OperationOutcome.Undone;
         }
-        term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+        term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         return outcome;
     }
 }
@@ -36,7 +36,7 @@ sealed class RemovedRule(FileTerm term, FileRemoval removal, Func<Task> tidy, Op
         {
             await tidy();
         }
-        term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+        term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         return outcome;
     }
 }

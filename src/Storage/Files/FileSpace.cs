@@ -18,7 +18,7 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
         term.Share, term.Domain.SectorSize, name => Guid.TryParseExact(name, "D", out var uuid) && term.Volumes.File(uuid) is { } file ? file.Path : throw Refusal.NotFound($"volume {name} was deleted meanwhile."));
 
     /// <summary>The size limit for writes to the file of a disk with this capacity.</summary>
-    public static long MostBytes(long capacityBytes) => CowSizes.MaximumBytes(capacityBytes, 1 << 20) + Room;
+    public static long MaxBytes(long capacityBytes) => CowSizes.MaximumBytes(capacityBytes, 1 << 20) + Room;
 
     /// <summary>A segment that covers the whole file.</summary>
     public static SegmentReply Whole(string volume, long bytes) => new(volume, 0, bytes);
@@ -34,9 +34,9 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
 
     /// <summary>Opens the file for writing and locks it exclusively (F2).</summary>
     /// <returns>Null if a program on any host has the file locked.</returns>
-    public IDisposable? TryHold(string volume, long mostBytes)
+    public IDisposable? TryHold(string volume, long maxBytes)
     {
-        var held = Open(volume, null, readOnly: false, mostBytes);
+        var held = Open(volume, null, readOnly: false, maxBytes);
         if (held.File.TryLock())
         {
             return held;
@@ -46,7 +46,7 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
     }
 
     /// <summary>Opens an unpublished file, which needs no lock.</summary>
-    public IDisposable OpenNew(string volume, string path, long mostBytes) => Open(volume, path, readOnly: false, mostBytes);
+    public IDisposable OpenNew(string volume, string path, long maxBytes) => Open(volume, path, readOnly: false, maxBytes);
 
     /// <summary>Waits for the file's writes and makes them durable.</summary>
     public async Task FlushAsync(string volume)
@@ -77,13 +77,13 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
     }
 
     /// <param name="path">The path of an unpublished file; null to look it up, unless the file is already open.</param>
-    Use Open(string volume, string? path, bool readOnly, long mostBytes)
+    Use Open(string volume, string? path, bool readOnly, long maxBytes)
     {
         lock (gate)
         {
             if (!open.TryGetValue(volume, out var there))
             {
-                open[volume] = there = new Opened(share.OpenFile(path ?? pathOf(volume), readOnly, sectorSize, mostBytes), readOnly);
+                open[volume] = there = new Opened(share.OpenFile(path ?? pathOf(volume), readOnly, sectorSize, maxBytes), readOnly);
             }
             else if (there.ReadOnly && !readOnly)
             {

@@ -17,10 +17,10 @@ sealed class FileSpaceRules(FileTerm term)
     public static long Promised(IReadOnlyCollection<VolumeInfo> volumes)
     {
         var parents = volumes.Select(volume => volume.Parent).ToHashSet();
-        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MostBytes(slot)));
+        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot)));
     }
 
-    public static long MostBytes(VolumeSlot slot) =>
+    public static long MaxBytes(VolumeSlot slot) =>
         slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.ContentBytes(), UnitBytes) : slot.CapacityBytes;
 
     /// <summary>Fails before a long copy if the data does not fit above the reserve.</summary>
@@ -46,7 +46,7 @@ sealed class FileSpaceRules(FileTerm term)
         {
             var size = term.Space.SizeBytes;
             var now = Promised(term.Volumes.All);
-            var then = now - (term.Volumes.Find(volume) is { Slot: { } slot } ? MostBytes(slot) : 0) + bytes;
+            var then = now - (term.Volumes.Find(volume) is { Slot: { } slot } ? MaxBytes(slot) : 0) + bytes;
             var limit = (long)((Int128)size * percent / 100);
             if (then > limit && then > now)
             {

@@ -88,7 +88,7 @@ sealed class FileStoragePool : LeadingPool
         {
             volume = await new FileGrowth(work).GrowAsync(volume, request.SizeBytes);
         }
-        return new ExtendVolumeReply(volume.Name, volume.AllocatedBytes, FileSpaceRules.MostBytes(volume.Slot!), term.Fence.Epoch, 0, []);
+        return new ExtendVolumeReply(volume.Name, volume.AllocatedBytes, FileSpaceRules.MaxBytes(volume.Slot!), term.Fence.Epoch, 0, []);
     }
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) =>
@@ -115,7 +115,7 @@ sealed class FileStoragePool : LeadingPool
                 continue;
             }
             var draft = term.Draft();
-            using (await term.AloneInFoldersAsync())
+            using (await term.LockFoldersAsync())
             {
                 await term.MoveAsync(path, draft, $"{path} was not removed");
             }

@@ -58,7 +58,7 @@ sealed class FileTable
     {
         lock (gate)
         {
-            return PlaceOf($"{volume}") is >= 0 and var at ? all[at] : null;
+            return IndexOf($"{volume}") is >= 0 and var at ? all[at] : null;
         }
     }
 
@@ -85,7 +85,7 @@ sealed class FileTable
             return
             [
                 .. new[] { alias, alias[..Math.Max(0, alias.LastIndexOf('@'))] }.SelectMany(name => called.GetValueOrDefault(name) ?? [])
-                    .SelectMany(volume => folders[volumes[volume].Folders[0]]).Distinct().Select(volume => all[PlaceOf($"{volume}")])
+                    .SelectMany(volume => folders[volumes[volume].Folders[0]]).Distinct().Select(volume => all[IndexOf($"{volume}")])
                     .Where(info => info.Alias == alias).OrderBy(info => info.Name, StringComparer.Ordinal),
             ];
         }
@@ -121,7 +121,7 @@ sealed class FileTable
             if (volumes.Remove(volume, out var gone))
             {
                 Unindex(gone);
-                all = all.RemoveAt(PlaceOf(gone.Info.Name));
+                all = all.RemoveAt(IndexOf(gone.Info.Name));
                 Renew(volume);
                 RenewNames(folder);
             }
@@ -143,7 +143,7 @@ sealed class FileTable
             Unindex(before);
         }
         Index(volume);
-        var at = PlaceOf(volume.Info.Name);
+        var at = IndexOf(volume.Info.Name);
         all = at >= 0 ? all.SetItem(at, Joined(volume)) : all.Insert(~at, Joined(volume));
         if (before is null || (before.Info.Parent, before.Info.Slot?.Format) != (volume.Info.Parent, volume.Info.Slot?.Format))
         {
@@ -154,9 +154,9 @@ sealed class FileTable
 
     void RenewNames(string folder)
     {
-        foreach (var info in OvirtNames.Apply([.. In(folder).Select(volume => all[PlaceOf(volume.Info.Name)])]))
+        foreach (var info in OvirtNames.Apply([.. In(folder).Select(volume => all[IndexOf(volume.Info.Name)])]))
         {
-            var at = PlaceOf(info.Name);
+            var at = IndexOf(info.Name);
             all = ReferenceEquals(all[at], info) ? all : all.SetItem(at, info);
         }
     }
@@ -204,7 +204,7 @@ sealed class FileTable
     }
 
     /// <returns>The index, or the bitwise complement of the insertion point if the name is absent.</returns>
-    int PlaceOf(string name)
+    int IndexOf(string name)
     {
         var (low, high) = (0, all.Length - 1);
         while (low <= high)

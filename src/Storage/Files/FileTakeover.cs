@@ -1,10 +1,10 @@
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Starts SPM terms in a file domain.</summary>
-/// <param name="saw">Called with the pool's space once a second while this host is SPM.</param>
-sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters counters, Action<PoolSpace> saw) : ITakeover
+/// <param name="onSpace">Called with the pool's space once a second while this host is SPM.</param>
+sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters counters, Action<PoolSpace> onSpace) : ITakeover
 {
-    public Task<TermStart> BeginAsync(PoolFence fence) => FileTerm.BeginAsync(domain, fence, clock, counters, saw);
+    public Task<TermStart> BeginAsync(PoolFence fence) => FileTerm.BeginAsync(domain, fence, clock, counters, onSpace);
 
     public async Task<string?> RehearseAsync()
     {

@@ -18,20 +18,20 @@ sealed class FileTerm : ITerm
     static readonly TimeSpan JournalPause = TimeSpan.FromSeconds(1), TidyingLimit = TimeSpan.FromSeconds(1);
 
     /// <summary>An NFS server releases a dead host's locks within its lease time, 90 s by default.</summary>
-    static readonly TimeSpan LocksLast = TimeSpan.FromMinutes(2), LockPause = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(2), LockPause = TimeSpan.FromMilliseconds(100);
 
     readonly TimeProvider clock;
     readonly PoolCounters counters;
-    readonly Action<PoolSpace>? saw;
+    readonly Action<PoolSpace>? onSpace;
     readonly SemaphoreSlim writing = new(1), folders = new(1);
     readonly TaskCompletionSource closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
     readonly ConcurrentDictionary<Task, bool> tidying = [];
     int steps, drafts;
     bool accepts = true;
 
-    FileTerm(FileDomain domain, PoolFence fence, OperationJournal journal, PoolSettings settings, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? saw)
+    FileTerm(FileDomain domain, PoolFence fence, OperationJournal journal, PoolSettings settings, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? onSpace)
     {
-        (Domain, Fence, Journal, Settings, this.clock, this.counters, this.saw) = (domain, fence, journal, settings, clock, counters, saw);
+        (Domain, Fence, Journal, Settings, this.clock, this.counters, this.onSpace) = (domain, fence, journal, settings, clock, counters, onSpace);
     }
 
     public FileDomain Domain { get; }
@@ -53,23 +53,23 @@ sealed class FileTerm : ITerm
 
     public IReadOnlyList<string> Notes { get; private init; } = [];
 
-    string Workshop => DomainFiles.Workshop(Fence.Epoch);
+    string Staging => DomainFiles.Staging(Fence.Epoch);
 
     /// <summary>Takes over the pool: shuts out former SPMs (F1, F3), and then reads the volumes.</summary>
-    /// <param name="saw">Called with the pool's space once a second.</param>
-    public static async Task<TermStart> BeginAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters? counters = null, Action<PoolSpace>? saw = null)
+    /// <param name="onSpace">Called with the pool's space once a second.</param>
+    public static async Task<TermStart> BeginAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters? counters = null, Action<PoolSpace>? onSpace = null)
     {
         var started = clock.GetTimestamp();
         while (!domain.TryLockTerm())
         {
-            if (!fence.MayWrite() || clock.GetElapsedTime(started) > LocksLast)
+            if (!fence.MayWrite() || clock.GetElapsedTime(started) > LockTimeout)
             {
                 return new TermStart.Failed("a former SPM still holds locks on the domain's files and may write: "
                     + "its process has not exited, or the server has not released the locks of a host that is down");
             }
             await Pause.ForAsync(LockPause, clock, CancellationToken.None);
         }
-        var start = await BeginLockedAsync(domain, fence, clock, counters ?? new PoolCounters(), saw);
+        var start = await BeginLockedAsync(domain, fence, clock, counters ?? new PoolCounters(), onSpace);
         if (start is not TermStart.Begun)
         {
             domain.UnlockTerm();
@@ -77,7 +77,7 @@ sealed class FileTerm : ITerm
         return start;
     }
 
-    static async Task<TermStart> BeginLockedAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? saw)
+    static async Task<TermStart> BeginLockedAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? onSpace)
     {
         using var entry = fence.Enter();
         try
@@ -101,8 +101,8 @@ sealed class FileTerm : ITerm
                     $"the journal has {later}. A later version of this program has been SPM of this pool; upgrade this host");
             }
             var journal = new OperationJournal(domain.Journal, fence.Epoch, before);
-            var term = new FileTerm(domain, fence, journal, settings, clock, counters, saw) { Notes = [.. before.Damage.Select(damage => damage.ToString())] };
-            await term.OpenWorkshopAsync(former);
+            var term = new FileTerm(domain, fence, journal, settings, clock, counters, onSpace) { Notes = [.. before.Damage.Select(damage => damage.ToString())] };
+            await term.OpenStagingAsync(former);
             term.Space = await domain.Share.SpaceAsync();
             term.Volumes = await domain.Storage.VolumesAsync();
             return new TermStart.Begun(term);
@@ -124,7 +124,7 @@ sealed class FileTerm : ITerm
                 await WriteJournalAsync();
                 Space = await Share.SpaceAsync();
                 var space = FileSpaceRules.Of(Space, Settings.Space, FileSpaceRules.Promised(Volumes.All));
-                saw?.Invoke(space with { IsChanging = Journal.Open.Any() });
+                onSpace?.Invoke(space with { IsChanging = Journal.Open.Any() });
                 // R25: reread the lease, in case an operator has reset it.
                 await Fence.ConfirmAsync();
             }
@@ -183,10 +183,10 @@ sealed class FileTerm : ITerm
     }
 
     /// <summary>Returns a new, unique path in the staging directory.</summary>
-    public string Draft() => $"{Workshop}/{Interlocked.Increment(ref drafts)}";
+    public string Draft() => $"{Staging}/{Interlocked.Increment(ref drafts)}";
 
     /// <summary>The staging path of a deleted volume that this SPM or the next must wipe.</summary>
-    public string WipedDraft(Guid volume) => $"{Workshop}/{FileWiping.Prefix}{volume}";
+    public string WipedDraft(Guid volume) => $"{Staging}/{FileWiping.Prefix}{volume}";
 
     /// <summary>F1: performs the fenced rename that commits a change.</summary>
     /// <exception cref="Refusal">The rename failed, or its outcome is unknown.</exception>
@@ -203,7 +203,7 @@ sealed class FileTerm : ITerm
             }
             switch (await Share.MoveAsync(from, to))
             {
-                case MoveOutcome.NotThere when await Share.LookAsync(Workshop) is null:
+                case MoveOutcome.NotThere when await Share.StatAsync(Staging) is null:
                     Fence.Close("the directory of this epoch is missing: another host is SPM");
                     throw Refusal.NotLeader($"{what}: another host is SPM. Nothing was changed; try again.");
                 case MoveOutcome.NotThere:
@@ -223,7 +223,7 @@ sealed class FileTerm : ITerm
         }
         catch (IOException failed)
         {
-            throw Unsure(what, failed);
+            throw EndAsUnknown(what, failed);
         }
         finally
         {
@@ -234,7 +234,7 @@ sealed class FileTerm : ITerm
     /// <summary>
     /// R6: ends the term after a call with an unknown outcome, because the cached state may be stale. The next term rereads it.
     /// </summary>
-    public Refusal Unsure(string what, IOException failed)
+    public Refusal EndAsUnknown(string what, IOException failed)
     {
         Fence.Close(failed.Message);
         return Refusal.Unknown($"{what}, or the outcome is unknown: {failed.Message} It is safe to try again in a moment.");
@@ -244,17 +244,17 @@ sealed class FileTerm : ITerm
     /// Serializes multi-step changes to image directories, so that a deletion cannot remove a directory while a volume is being added to
     /// it.
     /// </summary>
-    public async Task<IDisposable> AloneInFoldersAsync()
+    public async Task<IDisposable> LockFoldersAsync()
     {
         await folders.WaitAsync();
-        return new Turn(folders);
+        return new Releaser(folders);
     }
 
     /// <summary>Records an operation durably in the journal. Call this before the operation's first step.</summary>
     public async Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, Guid volume, long fromBytes = 0, long toBytes = 0)
     {
         var operation = Journal.Begin(kind, request, volume, fromBytes, toBytes);
-        Journal.Later(operation);
+        Journal.Enqueue(operation);
         try
         {
             if (!await WriteJournalAsync())
@@ -319,26 +319,26 @@ sealed class FileTerm : ITerm
     /// Creates this epoch's staging directory and then removes the earlier ones. In this order, another host always finds the highest
     /// epoch.
     /// </summary>
-    async Task OpenWorkshopAsync(IReadOnlyList<ulong> former)
+    async Task OpenStagingAsync(IReadOnlyList<ulong> former)
     {
         if (!Fence.MayWrite())
         {
             throw Refusal.NotLeader("the lease was lost before the pool was taken over");
         }
-        await Share.MakeFolderAsync(DomainFiles.Workshops);
+        await Share.CreateFolderAsync(DomainFiles.StagingRoot);
         await SpaceReserve.AdjustAsync(Share);
-        await Share.MakeFolderAsync(DomainFiles.Uses);
-        await Share.MakeFolderAsync(Workshop);
+        await Share.CreateFolderAsync(DomainFiles.Uses);
+        await Share.CreateFolderAsync(Staging);
         await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } });
         foreach (var epoch in former)
         {
-            foreach (var wiped in (await Share.ListAsync(DomainFiles.Workshop(epoch)) ?? []).Where(entry => entry.Name.StartsWith(FileWiping.Prefix, StringComparison.Ordinal)))
+            foreach (var wiped in (await Share.ListAsync(DomainFiles.Staging(epoch)) ?? []).Where(entry => entry.Name.StartsWith(FileWiping.Prefix, StringComparison.Ordinal)))
             {
                 // Keep volumes that still have to be wiped; recovery resumes them from the journal.
-                await MoveAsync($"{DomainFiles.Workshop(epoch)}/{wiped.Name}", $"{Workshop}/{wiped.Name}", "the pool was not taken over");
+                await MoveAsync($"{DomainFiles.Staging(epoch)}/{wiped.Name}", $"{Staging}/{wiped.Name}", "the pool was not taken over");
             }
             // A late rename of that SPM either lands before this removal, and so before the volumes are read, or fails.
-            await Share.RemoveAsync(DomainFiles.Workshop(epoch));
+            await Share.RemoveAsync(DomainFiles.Staging(epoch));
         }
         var uses = new VolumeUses(Share);
         foreach (var over in (await uses.AllAsync()).Where(user => user.Use == VolumeUse.Work))
@@ -348,11 +348,11 @@ sealed class FileTerm : ITerm
         }
     }
 
-    sealed class Turn(SemaphoreSlim turns) : IDisposable
+    sealed class Releaser(SemaphoreSlim gate) : IDisposable
     {
-        public void Dispose() => turns.Release();
+        public void Dispose() => gate.Release();
     }
 
     public static async Task<IReadOnlyList<ulong>> FormerAsync(IShare share) =>
-        [.. (await share.ListAsync(DomainFiles.Workshops) ?? []).Select(entry => ulong.TryParse(entry.Name, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var epoch) ? epoch : 0).Where(epoch => epoch > 0)];
+        [.. (await share.ListAsync(DomainFiles.StagingRoot) ?? []).Select(entry => ulong.TryParse(entry.Name, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var epoch) ? epoch : 0).Where(epoch => epoch > 0)];
 }

@@ -9,14 +9,14 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
 
     public ImmutableArray<VolumeInfo> Volumes => volumes;
 
-    /// <param name="ground">Provides the journal; null for a domain that has none.</param>
-    public static async Task<FileView> ReadAsync(FileStorage storage, FileDomain? ground = null)
+    /// <param name="controlArea">Provides the journal; null for a domain that has none.</param>
+    public static async Task<FileView> ReadAsync(FileStorage storage, FileDomain? controlArea = null)
     {
         var files = FileCatalogue.Read(storage.Uuid, await storage.FoldersAsync());
-        if (ground is not null && files.Any(file => !file.HasText))
+        if (controlArea is not null && files.Any(file => !file.HasText))
         {
             // Hide files without metadata that the journal shows as being created or deleted. The others have lost their metadata.
-            var busy = (await ground.Journal.ReadAsync(null)).State().Open.Select(operation => operation.Volume).ToHashSet();
+            var busy = (await controlArea.Journal.ReadAsync(null)).State().Open.Select(operation => operation.Volume).ToHashSet();
             files = [.. files.Where(file => file.HasText || !busy.Contains(file.Uuid))];
         }
         return new(VolumeCatalogue.WithChains([.. files.Select(file => file.Info)]));
@@ -26,17 +26,17 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
 
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
-        volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : volume.AllocatedBytes, activeOn);
+        volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : volume.AllocatedBytes, activeOn);
 
-    /// <param name="ground">Null for an oVirt domain, whose hosts write no use entries.</param>
-    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? ground)
+    /// <param name="controlArea">Null for an oVirt domain, whose hosts write no use entries.</param>
+    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? controlArea)
     {
         var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);
-        if (users.Count == 0 || ground is null)
+        if (users.Count == 0 || controlArea is null)
         {
             return _ => [];
         }
-        var records = await new HostRecordStore(ground).ReadAllAsync();
+        var records = await new HostRecordStore(controlArea).ReadAllAsync();
         return volume => [.. users[volume.Uuid].Select(user =>
         {
             var name = user.HostId >= 1 && user.HostId <= records.Length && records[user.HostId - 1].Newest is { } record ? $"{record.Name} (host id {user.HostId})" : $"host id {user.HostId}";

@@ -15,7 +15,7 @@ static class FileWiping
     /// <param name="path">The file to wipe, which need not exist.</param>
     public static async Task RunAsync(FileTerm term, string path, IProgress<double>? progress)
     {
-        if (await term.Share.LookAsync(path) is not { Kind: EntryKind.File, SizeBytes: > 0 })
+        if (await term.Share.StatAsync(path) is not { Kind: EntryKind.File, SizeBytes: > 0 })
         {
             return;
         }

@@ -61,7 +61,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
         catch (IOException failed)
         {
-            throw term.Unsure(what, failed);
+            throw term.EndAsUnknown(what, failed);
         }
     }
 
@@ -70,7 +70,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var holds = new Holds(this);
         try
         {
-            var most = FileSpace.MostBytes(
+            var most = FileSpace.MaxBytes(
                 volumes.Max(volume => volume.Slot.IsFlatCow() ? DomainLimits.LargestDiskBytes : volume.Slot?.CapacityBytes ?? 0));
             foreach (var volume in volumes)
             {
@@ -133,7 +133,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         term.Volumes.File(volume.Uuid) is { } file ? ForeignOverlay.RefuseAsync(term.Domain.Storage, file) : Task.CompletedTask;
 
     public override async Task<long?> RawCapacityAsync(VolumeInfo volume) =>
-        term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.LookAsync(file.Path))?.SizeBytes / 512 * 512 : null;
+        term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.StatAsync(file.Path))?.SizeBytes / 512 * 512 : null;
 
     public override IDisposable Promise(Guid volume, long bytes, string what) => new FileSpaceRules(term).Promise(volume, bytes, what);
 
@@ -202,18 +202,18 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     }
 
     async Task<long> LengthAsync(VolumeInfo volume) =>
-        (await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path))?.SizeBytes ?? 0;
+        (await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path))?.SizeBytes ?? 0;
 
     public override async Task ReduceAsync(VolumeInfo volume, long bytes)
     {
-        if (await term.Share.LookAsync(term.Volumes.File(volume.Uuid)!.Path) is { } there && there.SizeBytes > bytes)
+        if (await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path) is { } there && there.SizeBytes > bytes)
         {
             await space.ResizeAsync(volume.Name, bytes);
         }
         await RefreshAsync(volume);
     }
 
-    public override Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent) => WriteSlotAsync(volume, slot => slot with { Parent = parent });
+    public override Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent) => WriteSlotAsync(volume, slot => slot with { Parent = parent });
 
     public override Task MarkPartAsync(VolumeInfo volume, Guid? of) => WriteSlotAsync(volume, slot => slot.WithPartOf(of));
 
@@ -234,7 +234,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         }
     }
 
-    async Task<string> NameAsync(int hostId) => KnownHost.Call(hostId, (await membership.ReadRecordAsync(hostId))?.Name);
+    async Task<string> NameAsync(int hostId) => KnownHost.Label(hostId, (await membership.ReadRecordAsync(hostId))?.Name);
 
     sealed class Holds(FileWork work) : IAsyncDisposable
     {

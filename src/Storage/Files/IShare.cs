@@ -21,7 +21,7 @@ interface IShare : IDisposable
     Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null);
 
     /// <returns>Null if the path does not exist.</returns>
-    Task<ImageEntry?> LookAsync(string path);
+    Task<ImageEntry?> StatAsync(string path);
 
     /// <returns>At most <see cref="LongestText"/> bytes; null if the file does not exist.</returns>
     Task<byte[]?> ReadAsync(string path);
@@ -32,7 +32,7 @@ interface IShare : IDisposable
     /// <summary>Creates a file that reads as zeros.</summary>
     /// <param name="isWhole">Preallocate all of its space.</param>
     /// <exception cref="Refusal">The space cannot be allocated.</exception>
-    Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false);
+    Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false);
 
     /// <summary>
     /// Adds write permission for owner and group, or removes all write permission. Does nothing if the file system does not allow it.
@@ -43,7 +43,7 @@ interface IShare : IDisposable
     Task ResizeAsync(string path, long sizeBytes);
 
     /// <returns>False if it already exists.</returns>
-    Task<bool> MakeFolderAsync(string path);
+    Task<bool> CreateFolderAsync(string path);
 
     /// <summary>Renames atomically. A file replaces an existing file; a directory never replaces one that has contents.</summary>
     Task<MoveOutcome> MoveAsync(string from, string to);
@@ -73,10 +73,10 @@ interface IShare : IDisposable
     IControlDevice OpenRecords(string path, bool readOnly, int sectorSize);
 
     /// <summary>Opens the file of a volume.</summary>
-    /// <param name="mostBytes">
+    /// <param name="maxBytes">
     /// The limit for writes; 0 for the file's current length. The range from the end of the file to the limit reads as zeros.
     /// </param>
-    IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes);
+    IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes);
 
     const int LongestText = 64 << 10;
 }

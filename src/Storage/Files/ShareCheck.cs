@@ -45,9 +45,9 @@ static class ShareCheck
             findings.Add(new(false, "spm",
                 $"superblock, byte 0: {Explanation.Of(error)}; the copy at byte {SpmLayout.SuperblockCopyOffsetBytes} is used instead"));
         }
-        await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
-        await GroundCheck.SpmLeaseAsync(domain.Leases, ((IControlArea)domain).SpmLeaseOffset, domain.Geometry, findings);
-        await GroundCheck.RecordsAsync(domain, findings);
+        await ControlAreaCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
+        await ControlAreaCheck.SpmLeaseAsync(domain.Leases, ((IControlArea)domain).SpmLeaseOffset, domain.Geometry, findings);
+        await ControlAreaCheck.RecordsAsync(domain, findings);
     }
 
     /// <returns>Why the image must not be opened; null if it is sound, or if its file or metadata is missing.</returns>

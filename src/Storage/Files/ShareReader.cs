@@ -20,12 +20,12 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
         .On(async (ListVolumesRequest _) =>
         {
-            var (view, users) = await LookAsync(await storage(), pool);
+            var (view, users) = await ReadViewAsync(await storage(), pool);
             return (IReadOnlyList<VolumeReply>)[.. view.Volumes.Select(volume => view.Describe(volume, users(volume)))];
         })
         .On(async (GetVolumeRequest asked) =>
         {
-            var (view, users) = await LookAsync(await storage(), pool);
+            var (view, users) = await ReadViewAsync(await storage(), pool);
             return view.Find(asked.Volume) is var volume ? view.Describe(volume, users(volume)) : null!;
         })
         .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked.Volume))
@@ -82,11 +82,11 @@ sealed class ShareReader(IShare share) : IStoragePool
         return ValueTask.CompletedTask;
     }
 
-    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> LookAsync(
+    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> ReadViewAsync(
         FileStorage storage, Func<Task<FileDomain>> pool)
     {
-        var ground = storage.Settings is null ? null : await pool();
-        return (await FileView.ReadAsync(storage, ground), await FileView.UsersAsync(storage.Share, ground));
+        var controlArea = storage.Settings is null ? null : await pool();
+        return (await FileView.ReadAsync(storage, controlArea), await FileView.UsersAsync(storage.Share, controlArea));
     }
 }
 

@@ -16,7 +16,7 @@ static class SpaceReserve
         {
             await share.RemoveAsync(DomainFiles.Reserve);
         }
-        else if (free > 8 * Bytes && await share.LookAsync(DomainFiles.Reserve) is not { SizeBytes: Bytes })
+        else if (free > 8 * Bytes && await share.StatAsync(DomainFiles.Reserve) is not { SizeBytes: Bytes })
         {
             try
             {

@@ -28,7 +28,7 @@ sealed class WriteProtection(IShare share, Membership membership)
     /// <remarks>Reads the host ids from the storage, because the host table is empty until this host's first renewal.</remarks>
     async Task<bool> HasAnotherBuildAsync()
     {
-        foreach (var holder in await HostWatch.HeldAsync(membership.Ground))
+        foreach (var holder in await HostWatch.HeldAsync(membership.ControlArea))
         {
             if (holder.HostId != membership.Identity.HostId && membership.Keeper?.Hosts.Find(holder.HostId)?.State != HostState.Dead
                 && await membership.ReadRecordAsync(holder.HostId) is { } record && record.Build != membership.Identity.Build)

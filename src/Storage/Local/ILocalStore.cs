@@ -39,7 +39,7 @@ interface ILocalStore : IAsyncDisposable
 
     /// <summary>Creates a draft of a zeroed disk or an empty tree.</summary>
     /// <param name="progress">The progress of preallocation, from 0 to 1.</param>
-    Task<IVolumeDraft> MakeAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop);
+    Task<IVolumeDraft> CreateAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop);
 
     /// <summary>Creates a draft with the current contents of another volume. If the new disk is larger, the rest reads as zeros.</summary>
     Task<IVolumeDraft> SnapshotAsync(StoredVolume from, VolumeNotes notes);

@@ -61,10 +61,10 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
 
     async Task<T> ReadAsync<T>(StoredVolume volume, StoredVolume? since, Func<ImageLayer, IDataDevice, Task<T>> act)
     {
-        await using var moment = await store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
-        using var open = disks.Open(volume.Name, moment.Path, readOnly: true, volume.Notes.SizeBytes);
+        await using var snapshot = await store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
+        using var open = disks.Open(volume.Name, snapshot.Path, readOnly: true, volume.Notes.SizeBytes);
         // Map the snapshot, because the volume itself may be written meanwhile.
-        var runs = await moment.RunsAsync(since);
+        var runs = await snapshot.RunsAsync(since);
         return await act(open.Layer with { Runs = [.. runs.Select(run => new DiskRun(run.Start, run.Length, run.Kind == RunKind.Zero, run.Kind == RunKind.Same))] }, open.Data);
     }
 }

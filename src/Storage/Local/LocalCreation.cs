@@ -60,7 +60,7 @@ sealed class LocalCreation(
                 : throw Refusal.Conflict($"volume {uuid} already exists. Delete it first, or choose another uuid.");
         }
         await space.RefuseFullAsync(request.Preallocate ? notes.SizeBytes : 0, notes.SizeBytes, $"volume {LocalDescription.Called(notes)} was not created");
-        await using var draft = origin is null ? await store.MakeAsync(notes, progress, stop) : !origin.IsThere ? await store.LinkAsync(origin, notes with { IsLinked = true }) : await store.SnapshotAsync(origin, notes);
+        await using var draft = origin is null ? await store.CreateAsync(notes, progress, stop) : !origin.IsThere ? await store.LinkAsync(origin, notes with { IsLinked = true }) : await store.SnapshotAsync(origin, notes);
         if (outside is not null)
         {
             await contents.FillAsync(draft, notes, outside, progress, stop);
@@ -70,7 +70,7 @@ sealed class LocalCreation(
     }
 
     /// <summary>Resets a volume to the newest version of its template, discarding its contents.</summary>
-    public async Task<StoredVolume> BeginAnewAsync(StoredVolume volume, CancellationToken stop)
+    public async Task<StoredVolume> ResetAsync(StoredVolume volume, CancellationToken stop)
     {
         var all = await store.ListAsync();
         var first = all.FirstOrDefault(other => other.Uuid == volume.Notes.Origin && other.Notes.IsTemplate);
@@ -104,7 +104,7 @@ sealed class LocalCreation(
     }
 
     /// <summary>Turns a volume into a template.</summary>
-    public async Task<StoredVolume> ShareAsync(StoredVolume volume)
+    public async Task<StoredVolume> MakeTemplateAsync(StoredVolume volume)
     {
         using var locked = locks.Take([volume.Uuid]);
         volume = await store.FindAsync(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");

@@ -92,7 +92,7 @@ sealed class LocalStoragePool : IWorkingPool
         }
         if (!volume.IsThere || (volume.Notes.Resets && volume.Use == VolumeUse.None))
         {
-            volume = await creation.BeginAnewAsync(volume, stop);
+            volume = await creation.ResetAsync(volume, stop);
         }
         return (volume, await store.AttachAsync(volume, readOnly));
     }
@@ -194,7 +194,7 @@ sealed class LocalStoragePool : IWorkingPool
         {
             case VolumeChange.Resize to:
                 return Describe(await ResizeAsync(volume, to.VirtualSizeBytes));
-            case VolumeChange.Describe to:
+            case VolumeChange.Rename to:
                 using (locks.Take([volume.Uuid]))
                 {
                     var notes = (await RequireAsync(volume.Uuid)).Notes;
@@ -206,9 +206,9 @@ sealed class LocalStoragePool : IWorkingPool
                 return Introduce(await RequireAsync(volume.Uuid), await store.ListAsync());
             case VolumeChange.Set to:
                 return Describe(await SetAsync(volume, to));
-            case VolumeChange.Share:
-                return Describe(await creation.ShareAsync(volume));
-            case VolumeChange.Freeze or VolumeChange.Revert or VolumeChange.Squash or VolumeChange.Pull:
+            case VolumeChange.MakeTemplate:
+                return Describe(await creation.MakeTemplateAsync(volume));
+            case VolumeChange.CreateSnapshot or VolumeChange.Revert or VolumeChange.DeleteSnapshot or VolumeChange.Pull:
                 throw Refusal.Unsupported(LocalDomain.NoChains);
             default:
                 throw Refusal.Unsupported("volumes on local storage are not part of a chain, so there is nothing to "

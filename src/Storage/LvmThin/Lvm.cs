@@ -8,7 +8,7 @@ sealed class Lvm
 {
     const string Package = "lvm2";
 
-    readonly SemaphoreSlim alone = new(1);
+    readonly SemaphoreSlim gate = new(1);
 
     /// <exception cref="Refusal">The command failed; the message includes lvm2's error.</exception>
     public async Task RunAsync(string what, string command, params IEnumerable<string> arguments)
@@ -22,15 +22,15 @@ sealed class Lvm
     /// <returns>lvm2's error output; null on success.</returns>
     public async Task<string?> TryAsync(string command, params IEnumerable<string> arguments)
     {
-        await alone.WaitAsync();
+        await gate.WaitAsync();
         try
         {
-            var (code, _, complaint) = await HostTool.AskAsync(Package, command, ["-q", "-y", .. arguments]);
+            var (code, _, complaint) = await HostTool.CaptureAsync(Package, command, ["-q", "-y", .. arguments]);
             return code == 0 ? null : complaint.Trim().ReplaceLineEndings(" ");
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 

@@ -21,7 +21,7 @@ static class ThinDomain
             throw Refusal.Invalid($"vg:{name}: {bad}.");
         }
         var lvm = new Lvm();
-        if ((await HostTool.AskAsync("lvm2", "vgs", name)).ExitCode == 0)
+        if ((await HostTool.CaptureAsync("lvm2", "vgs", name)).ExitCode == 0)
         {
             throw Refusal.Conflict($"volume group {name} already exists: 'spm domain adopt --domain vg:{name} --pool-size SIZE' creates a "
                 + "domain alongside its contents; or choose another name.");
@@ -32,7 +32,7 @@ static class ThinDomain
         {
             using var reader = await GroupReader.OpenAsync(name);
             var group = await reader.ReadAsync();
-            await MakePoolAsync(lvm, group, NewThinPool.In(group, group.FreeExtents * group.ExtentSizeBytes), options.Uuid, [OwnGroup, .. ThinGroup.TagsOf(options.Settings), .. Lost(options.Uuid)]);
+            await CreatePoolAsync(lvm, group, NewThinPool.In(group, group.FreeExtents * group.ExtentSizeBytes), options.Uuid, [OwnGroup, .. ThinGroup.TagsOf(options.Settings), .. Lost(options.Uuid)]);
         }
         catch
         {
@@ -76,7 +76,7 @@ static class ThinDomain
         var (plan, lvm) = (await PlanAsync(name, limitBytes), new Lvm());
         if (plan.Pool is { } pool)
         {
-            await MakePoolAsync(lvm, plan.Group, pool, plan.Domain, ThinGroup.TagsOfLimit(plan.LimitBytes));
+            await CreatePoolAsync(lvm, plan.Group, pool, plan.Domain, ThinGroup.TagsOfLimit(plan.LimitBytes));
         }
         else if (!plan.IsDone)
         {
@@ -115,7 +115,7 @@ static class ThinDomain
             throw Refusal.Conflict($"vg:{name}: domain {store.Uuid} with {volumes.Count} volumes would be lost. Add --yes to remove it.");
         }
         await RefuseUsedAsync(store, "removed");
-        var group = await store.LookAsync();
+        var group = await store.ReadGroupAsync();
         await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} was not changed");
         var pool = $"{name}/{group.Pool.Name}";
         // Keep the pool if it contains foreign volumes, which would be removed with it.
@@ -159,7 +159,7 @@ static class ThinDomain
         return error;
     }
 
-    static async Task MakePoolAsync(Lvm lvm, VolumeGroup group, NewThinPool pool, Guid domain, IEnumerable<string> tags)
+    static async Task CreatePoolAsync(Lvm lvm, VolumeGroup group, NewThinPool pool, Guid domain, IEnumerable<string> tags)
     {
         await lvm.RunAsync($"cannot create a thin pool in vg:{group.Name}",
             "lvcreate", pool.Arguments(group.Name, [ThinTags.Pool + domain, .. tags]));
@@ -195,7 +195,7 @@ static class ThinDomain
             throw Refusal.Invalid(
                 $"{device} is not a block device. lvm2 needs a disk, a partition, or a loop device (losetup) backed by a file.");
         }
-        var (code, owner, _) = await HostTool.AskAsync("lvm2", "pvs", "--noheadings", "-o", "vg_name", device);
+        var (code, owner, _) = await HostTool.CaptureAsync("lvm2", "pvs", "--noheadings", "-o", "vg_name", device);
         if (code == 0 && owner.Trim() is { Length: > 0 } other)
         {
             throw Refusal.Conflict($"{device} belongs to volume group {other}. 'spm domain adopt --domain vg:{other} --pool-size SIZE' "

@@ -26,7 +26,7 @@ sealed class ThinDraft : IVolumeDraft
     public async Task<StoredVolume> PublishAsync()
     {
         await EndTendingAsync();
-        var group = await store.LookAsync();
+        var group = await store.ReadGroupAsync();
         var what = $"volume {LocalDescription.Called(notes)} was not created";
         var before = group.Finished.FirstOrDefault(volume => volume.Notes.Uuid == notes.Uuid);
         if (before is not null && store.UserOf(group, before) is { } user)
@@ -50,7 +50,7 @@ sealed class ThinDraft : IVolumeDraft
 
     public async Task<IReadOnlyList<ChangedRun>> RunsAsync(StoredVolume? since)
     {
-        var group = await store.LookAsync();
+        var group = await store.ReadGroupAsync();
         return group.All.First(volume => volume.Name == name) is { IsThin: true } mine
             ? await new ThinExtents(store, group).CompareAsync(mine, since is null ? null : group.Finished.FirstOrDefault(volume => volume.Notes.Uuid == since.Uuid), notes.SizeBytes)
             : [new ChangedRun(0, notes.SizeBytes, RunKind.Data)];
@@ -61,7 +61,7 @@ sealed class ThinDraft : IVolumeDraft
         await EndTendingAsync();
         // Check the UUID, too, because another program may have created an LV with this name first.
         bool IsThisDraft(ThinVolume volume) => volume.Name == name && !volume.IsFinished && volume.Notes.Uuid == notes.Uuid;
-        if (!isPublished && (await store.LookAsync()).All.FirstOrDefault(IsThisDraft) is { } left)
+        if (!isPublished && (await store.ReadGroupAsync()).All.FirstOrDefault(IsThisDraft) is { } left)
         {
             // This fails if the draft is still open; 'domain gc' or the next owner then removes it.
             await store.Lvm.TryAsync("lvremove", store.NameOf(left));

@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.LvmThin;
 sealed class ThinExtents(ThinStore store, ThinGroup group)
 {
     /// <summary>The kernel allows only one metadata snapshot per pool at a time.</summary>
-    static readonly SemaphoreSlim alone = new(1);
+    static readonly SemaphoreSlim gate = new(1);
 
     string Map => LvmDeviceName.Of(group.Group.Name, group.Pool.Name);
 
@@ -19,11 +19,11 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
     public async Task<IReadOnlyList<ChangedRun>> CompareAsync(ThinVolume volume, ThinVolume? since, long sizeBytes)
     {
         var chunk = store.Pool.StateOf(group)?.ChunkBytes ?? throw Refusal.Unavailable($"the pool of {store.Place} is not active.");
-        await alone.WaitAsync();
+        await gate.WaitAsync();
         try
         {
             // First release any metadata snapshot that a killed process has left.
-            await HostTool.AskAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
+            await HostTool.CaptureAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
             await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "reserve_metadata_snap");
             try
             {
@@ -36,7 +36,7 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 

@@ -6,10 +6,10 @@ namespace OvirtSpm.Storage.LvmThin;
 sealed class ThinMaking(ThinStore store)
 {
     /// <summary>The LV names of the running creations, so that concurrent ones with the same alias get different names.</summary>
-    readonly ConcurrentDictionary<string, Guid> coming = [];
+    readonly ConcurrentDictionary<string, Guid> pending = [];
     readonly SemaphoreSlim naming = new(1);
 
-    public Task<ThinDraft> MakeAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop) => notes.IsWhole
+    public Task<ThinDraft> CreateAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop) => notes.IsWhole
         ? DraftAsync(notes, isHidden: true, async (group, name, tags) =>
         {
             var what = $"volume {LocalDescription.Called(notes)} was not created";
@@ -27,7 +27,7 @@ sealed class ThinMaking(ThinStore store)
 
     public async Task<ThinDraft> SnapshotAsync(StoredVolume from, VolumeNotes notes)
     {
-        var origin = (await store.LookAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == from.Uuid) ?? throw Refusal.NotFound($"volume {from.Name} was deleted meanwhile.");
+        var origin = (await store.ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == from.Uuid) ?? throw Refusal.NotFound($"volume {from.Name} was deleted meanwhile.");
         var what = $"cannot create a snapshot of {LocalDescription.Called(from.Notes)}";
         if (origin.Notes.IsLinked)
         {
@@ -57,7 +57,7 @@ sealed class ThinMaking(ThinStore store)
     }
 
     /// <remarks>The lookup is by UUID, because a preallocated draft is renamed before it is published.</remarks>
-    public bool IsMaking(Guid volume) => coming.Values.Contains(volume);
+    public bool IsCreating(Guid volume) => pending.Values.Contains(volume);
 
     static string PoolOf(ThinGroup group) => $"{group.Group.Name}/{group.Pool.Name}";
 
@@ -67,7 +67,7 @@ sealed class ThinMaking(ThinStore store)
         await store.Pool.ReadyAsync($"volume {LocalDescription.Called(notes)} was not created");
         var (group, name) = await NameAsync(notes, isHidden);
         var turn = group.Finished.FirstOrDefault(volume => volume.Notes.Uuid == notes.Uuid)?.Turn + 1;
-        var draft = new ThinDraft(store, name, notes, () => coming.TryRemove(name, out _));
+        var draft = new ThinDraft(store, name, notes, () => pending.TryRemove(name, out _));
         try
         {
             await make(group, name, Lvm.Add([.. ThinTags.Of(notes), ThinTags.Unfinished, .. turn is { } next ? (string[])[ThinTags.OfTurn(next)] : []]));
@@ -86,10 +86,10 @@ sealed class ThinMaking(ThinStore store)
         try
         {
             // Copy the names before reading the group, so that a draft that is published meanwhile appears in at least one of them.
-            var others = coming.Keys.ToHashSet();
-            var group = await store.LookAsync();
+            var others = pending.Keys.ToHashSet();
+            var group = await store.ReadGroupAsync();
             var name = isHidden ? ThinNames.Draft + notes.Uuid.ToString("n") : ThinNames.Of(group.Group.Name, notes, candidate => group.HasName(candidate) || others.Contains(candidate));
-            coming[name] = notes.Uuid;
+            pending[name] = notes.Uuid;
             return (group, name);
         }
         finally

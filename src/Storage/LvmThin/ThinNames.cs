@@ -44,8 +44,8 @@ static partial class ThinNames
         }
     }
 
-    static string Clean(string alias) => Strange().Replace(alias, "-").Trim('-', '.');
+    static string Clean(string alias) => InvalidCharacters().Replace(alias, "-").Trim('-', '.');
 
     [GeneratedRegex("[^A-Za-z0-9+_.-]+")]
-    private static partial Regex Strange();
+    private static partial Regex InvalidCharacters();
 }

@@ -28,7 +28,7 @@ sealed class ThinPlace(string group) : LocalPlace
         var (yes, limit) = (adoption.Yes, adoption.PoolSize is { } size ? Sizes.Parse(size) : (long?)null);
         var plan = yes ? await ThinDomain.AdoptAsync(group, limit, stop) : await ThinDomain.PlanAsync(group, limit);
         var reply = new AdoptionReply($"{plan.Domain}", Adopted: yes || plan.IsDone, Written: yes && !plan.IsDone);
-        Output.Say(adoption.Json, reply, Sentence(plan, yes));
+        Output.Print(adoption.Json, reply, Sentence(plan, yes));
     }
 
     public override async Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop)

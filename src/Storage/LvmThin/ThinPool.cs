@@ -4,11 +4,11 @@ using OvirtSpm.Linux.Maps;
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>A domain's thin pool. It starts small and grows on demand, because lvm2 cannot shrink a pool.</summary>
-/// <param name="look">Reads the current state of the volume group.</param>
-sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
+/// <param name="readGroup">Reads the current state of the volume group.</param>
+sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? kernel)
 {
     /// <summary>Well below the minute after which the kernel fails writes that wait for space.</summary>
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The usage at which the metadata is extended. If it fills up, the pool becomes read-only and needs a repair.</summary>
     const int MetadataPercent = 75;
@@ -16,7 +16,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     /// <summary>Just below the kernel's limit for the size of a pool's metadata.</summary>
     const long MostMetadataBytes = 15L << 30;
 
-    readonly SemaphoreSlim alone = new(1);
+    readonly SemaphoreSlim gate = new(1);
     (long UsedBytes, long At) seen;
     double bytesPerSecond;
     TimeSpan latency;
@@ -36,7 +36,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
     public async Task<ThinGroup> ReadyAsync(string what)
     {
         await StepAsync();
-        var group = await look();
+        var group = await readGroup();
         var state = StateOf(group)
             ?? throw Refusal.Unavailable($"{what}: the pool {group.Group.Name}/{group.Pool.Name} is not active. "
                 + $"'lvchange -ay {group.Group.Name}/{group.Pool.Name}' reports why.");
@@ -68,7 +68,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
                 // Another program may be changing the group, or a device may be missing. The next poll retries.
                 failure = later.Message.TrimEnd('.');
             }
-            await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -94,10 +94,10 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
 
     async Task StepAsync()
     {
-        await alone.WaitAsync();
+        await gate.WaitAsync();
         try
         {
-            var group = await look();
+            var group = await readGroup();
             if (StateOf(group) is not { } state || Broken(group, state) is not null)
             {
                 return;
@@ -108,7 +108,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
             {
                 var more = Math.Clamp(state.MetadataBytes / extent * extent, extent, Math.Max(extent, group.FreeBytes / 2 / extent * extent));
                 await lvm.RunAsync($"cannot extend the metadata of pool {pool}", "lvextend", "--poolmetadatasize", $"+{more}b", pool);
-                group = await look();
+                group = await readGroup();
                 state = StateOf(group) ?? state;
             }
             var (policy, room) = (PolicyOf(group), RoomOf(group, state));
@@ -123,7 +123,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
                 }
             }
             // While the pool can grow, writes wait for space. Once it cannot, they fail immediately, so that the guest gets an error.
-            group = await look();
+            group = await readGroup();
             // Reread the status, because the kernel can report a full pool as error_if_no_space until it has grown.
             state = StateOf(group) ?? state;
             var canGrow = RoomOf(group, state) >= extent;
@@ -134,7 +134,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> look, Lvm lvm, DeviceMapper? kernel)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 

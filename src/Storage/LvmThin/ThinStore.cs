@@ -28,7 +28,7 @@ class ThinStore : ILocalStore
         uses = new ThinUses(group.Domain);
         making = new ThinMaking(this);
         linked = new LinkedVolumes(this, templates);
-        Pool = new ThinPool(LookAsync, Lvm, kernel);
+        Pool = new ThinPool(ReadGroupAsync, Lvm, kernel);
     }
 
     public string Kind => "thin";
@@ -79,7 +79,7 @@ class ThinStore : ILocalStore
             var group = await DomainOf(reader);
             var store = new ThinStore(reader, group, owner, new KeptVolumes(group.Domain, keptIn), templates(group.Domain));
             await new ThinTidying(store).RunAsync(group);
-            await store.linked.TidyAsync(await store.LookAsync(), volume => store.uses.Of(volume) != VolumeUse.None);
+            await store.linked.TidyAsync(await store.ReadGroupAsync(), volume => store.uses.Of(volume) != VolumeUse.None);
             return store;
         }
         catch
@@ -94,19 +94,19 @@ class ThinStore : ILocalStore
     public static string LockOf(string name) => $"/run/lock/spm-{name}";
 
     /// <summary>Reads the current state of the group, including changes by other programs.</summary>
-    public async Task<ThinGroup> LookAsync() => last = await DomainOf(reader);
+    public async Task<ThinGroup> ReadGroupAsync() => last = await DomainOf(reader);
 
     public async Task SetAsync(StoreSettings settings)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         await RetagAsync(group, group.Pool.Name, ThinGroup.TagsOf(group.Settings), ThinGroup.TagsOf(settings),
             "the domain was not changed");
-        await LookAsync();
+        await ReadGroupAsync();
     }
 
     public async Task<IReadOnlyList<StoredVolume>> ListAsync()
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         return [.. group.Finished.Select(volume => Describe(group, volume)).Concat(group.OnlyKnown.Select(known => new StoredVolume(known, 0) { IsThere = false })).OrderBy(volume => volume.Notes.Created).ThenBy(volume => volume.Uuid)];
     }
 
@@ -114,7 +114,7 @@ class ThinStore : ILocalStore
 
     public async Task RegisterAsync(VolumeNotes template)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, template.Uuid), ThinTags.OfKnown(template),
             $"{LocalDescription.Called(template)} was not registered");
         kept.Keep(template);
@@ -122,10 +122,10 @@ class ThinStore : ILocalStore
 
     public long RoundSize(long sizeBytes) => (sizeBytes + last.Group.ExtentSizeBytes - 1) / last.Group.ExtentSizeBytes * last.Group.ExtentSizeBytes;
 
-    public virtual async Task<IVolumeDraft> MakeAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop)
+    public virtual async Task<IVolumeDraft> CreateAsync(VolumeNotes notes, IProgress<double> progress, CancellationToken stop)
     {
         notes = notes with { SizeBytes = RoundSize(notes.SizeBytes) };
-        return await making.MakeAsync(notes, progress, stop);
+        return await making.CreateAsync(notes, progress, stop);
     }
 
     public virtual async Task<IVolumeDraft> SnapshotAsync(StoredVolume from, VolumeNotes notes) => await making.SnapshotAsync(from, notes with { SizeBytes = RoundSize(notes.SizeBytes) });
@@ -133,7 +133,7 @@ class ThinStore : ILocalStore
     public Task<StoredVolume> ReachAsync(StoredVolume template, CancellationToken stop) => linked.ReachAsync(template, stop);
 
     public Task<IVolumeDraft> LinkAsync(StoredVolume template, VolumeNotes notes) =>
-        MakeAsync(notes with { Edition = linked.EditionOf(template.Uuid) }, new Progress<double>(), CancellationToken.None);
+        CreateAsync(notes with { Edition = linked.EditionOf(template.Uuid) }, new Progress<double>(), CancellationToken.None);
 
     public async Task UnlinkAsync(StoredVolume volume, IProgress<double> progress, CancellationToken stop)
     {
@@ -144,7 +144,7 @@ class ThinStore : ILocalStore
 
     public async Task NoteAsync(VolumeNotes notes)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         var what = $"the metadata of {LocalDescription.Called(notes)} was not changed";
         if (group.Finished.FirstOrDefault(one => one.Notes.Uuid == notes.Uuid) is not { } volume)
         {
@@ -184,7 +184,7 @@ class ThinStore : ILocalStore
 
     public async Task RemoveAsync(StoredVolume volume)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         var what = $"volume {LocalDescription.Called(volume.Notes)} was not deleted";
         await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All.Where(one => one.Notes.Uuid == volume.Uuid), what);
         // Remove the pool's tags first; otherwise, after a crash, a deleted template would reappear as unfetched.
@@ -244,33 +244,33 @@ class ThinStore : ILocalStore
 
     public async Task<string?> FindUserAsync(StoredVolume volume)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         return group.Finished.FirstOrDefault(one => one.Notes.Uuid == volume.Uuid) is { } there ? UserOf(group, there) : null;
     }
 
     public async Task<StoreSpace> SpaceAsync()
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         var state = Pool.StateOf(group);
         return new StoreSpace(group.Pool.SizeBytes + group.FreeBytes + group.WholeBytes, (state?.FreeBytes ?? 0) + group.FreeBytes, Pool.Warnings(group, state));
     }
 
     public async Task<IReadOnlyList<Finding>> CheckAsync()
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         return [new Finding(true, "domain", $"{Uuid}"), .. Pool.Warnings(group, Pool.StateOf(group)).Select(warning => new Finding(false, "pool", warning)),
             .. group.Finished.Select(volume => Describe(group, volume)).Select(volume => new Finding(volume.Problem is null, "volume", volume.Problem is { } problem ? $"{volume.Name}: {problem}" : volume.Name))];
     }
 
     public async Task<IReadOnlyList<GarbageItem>> CollectAsync(bool remove)
     {
-        var group = await LookAsync();
+        var group = await ReadGroupAsync();
         var items = new List<GarbageItem>();
         // Only the owner can tell an abandoned draft from one that is being created.
         foreach (var left in group.All.Where(volume => owner is not null && !volume.IsFinished))
         {
             // Reread the group after checking for a running creation, because the draft may have been published meanwhile.
-            if (making.IsMaking(left.Notes.Uuid) || !(await LookAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
+            if (making.IsCreating(left.Notes.Uuid) || !(await ReadGroupAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
             {
                 continue;
             }
@@ -313,7 +313,7 @@ class ThinStore : ILocalStore
     internal string? UserOf(ThinGroup group, ThinVolume volume) => kernel is not null && volume.Notes.IsLinked ? linked.UserOf(group, volume) : kernel?.Find(group.MapOf(volume.Logical)) is { OpenCount: > 0 } map ? DeviceUsers.Describe(map.Number) : null;
 
     async Task<ThinVolume> RequireAsync(Guid volume) =>
-        (await LookAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
+        (await ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
     StoredVolume Describe(ThinGroup group, ThinVolume volume)
     {

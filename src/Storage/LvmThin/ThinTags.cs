@@ -22,7 +22,7 @@ static class ThinTags
 {
     public const string Domain = "SPM_THIN_", Pool = "SPM_POOL_", Volume = "SPM_VOLUME_", Known = "SPM_KNOWN_", Unfinished = "SPM_UNFINISHED";
 
-    const string Ours = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
+    const string Prefix = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
         Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
 
     /// <summary>The maximum length of the value in one tag. Some versions of lvm2 allow more, but that cannot be relied on.</summary>
@@ -83,7 +83,7 @@ static class ThinTags
     public static Guid? IdOf(IEnumerable<string> tags, string prefix) =>
         tags.Where(tag => tag.StartsWith(prefix, StringComparison.Ordinal)).Select(tag => Guid.TryParseExact(tag[prefix.Length..], "D", out var uuid) ? uuid : (Guid?)null).FirstOrDefault();
 
-    public static string OfTurn(int turn) => $"{Ours}{Turn}={turn}";
+    public static string OfTurn(int turn) => $"{Prefix}{Turn}={turn}";
 
     /// <returns>0 for an LV that has not replaced another.</returns>
     public static int TurnOf(IReadOnlyCollection<string> tags) => int.TryParse(ValueOf(tags, Turn), out var turn) ? turn : 0;
@@ -93,7 +93,7 @@ static class ThinTags
         var coded = DomainTag.Encode(value ?? "");
         for (var (at, part) = (0, 1); at < coded.Length; at += LongestValue, part++)
         {
-            tags.Add($"{Ours}{key}{(part == 1 ? "" : $".{part}")}={coded[at..Math.Min(at + LongestValue, coded.Length)]}");
+            tags.Add($"{Prefix}{key}{(part == 1 ? "" : $".{part}")}={coded[at..Math.Min(at + LongestValue, coded.Length)]}");
         }
     }
 
@@ -103,7 +103,7 @@ static class ThinTags
         var coded = "";
         for (var part = 1; ; part++)
         {
-            var prefix = $"{Ours}{key}{(part == 1 ? "" : $".{part}")}=";
+            var prefix = $"{Prefix}{key}{(part == 1 ? "" : $".{part}")}=";
             if (tags.FirstOrDefault(tag => tag.StartsWith(prefix, StringComparison.Ordinal)) is not { } tag)
             {
                 return coded.Length > 0 && DomainTag.TryDecode(coded, out var value) ? value : null;

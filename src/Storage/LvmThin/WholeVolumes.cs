@@ -8,14 +8,14 @@ sealed class WholeVolumes(ThinStore store)
     /// <summary>Zeroes the new extents in a draft before adding them, so that a guest cannot see old data even after a crash.</summary>
     public async Task ExtendAsync(ThinVolume volume, long sizeBytes, string what)
     {
-        var (more, free) = (sizeBytes - volume.Logical.SizeBytes, (await store.LookAsync()).FreeBytes);
+        var (more, free) = (sizeBytes - volume.Logical.SizeBytes, (await store.ReadGroupAsync()).FreeBytes);
         if (more > free)
         {
             throw Refusal.NoSpace($"{what}: it needs {SizeText.Format(more)} more, but the domain can use only {SizeText.Format(free)} of "
                 + "its volume group. Delete volumes, or add a device with 'vgextend'.");
         }
         string[] zeroed;
-        await using (var draft = await store.MakeAsync(new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
+        await using (var draft = await store.CreateAsync(new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
         {
             zeroed = await Lvm.ReportAsync("lvs", "seg_pe_ranges", draft.Path);
         }

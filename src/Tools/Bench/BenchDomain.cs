@@ -24,7 +24,7 @@ static class BenchDomain
     {
         if (await children.RunAsync(NodeProcess.ProgramPath, arguments, TimeSpan.FromMinutes(2), stop) is { ExitCode: not 0 } failed)
         {
-            throw Refusal.Unavailable($"'spm {string.Join(' ', arguments)}' failed: {failed.Words}");
+            throw Refusal.Unavailable($"'spm {string.Join(' ', arguments)}' failed: {failed.Message}");
         }
     }
 

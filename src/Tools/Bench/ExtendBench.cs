@@ -33,8 +33,8 @@ static class ExtendBench
 
     const long JournalBytes = 8L * JournalGeometry.SegmentBytes;
 
-    static readonly Guid Life = new(1, 2, 3, new byte[8]);
-    static long asked;
+    static readonly Guid FixedId = new(1, 2, 3, new byte[8]);
+    static long lastRequest;
 
     public static async Task<ExtendBenchResult> RunAsync(int lvs, int requests, int singles, string directory, Action<string> progress)
     {
@@ -76,14 +76,14 @@ static class ExtendBench
         {
             Name = "bench", VgUuid = NewUuid(), PvUuid = NewUuid(), ExtentSizeBytes = ExtentBytes, MetadataAreaBytes = 128 << 20, Copies = 2,
         };
-        if (await VolumeGroupFormat.CreateAsync(lun.Metadata, options, clock.GetUtcNow(), "bench") is var born and not FormatOutcome.Created)
+        if (await VolumeGroupFormat.CreateAsync(lun.Metadata, options, clock.GetUtcNow(), "bench") is var outcome and not FormatOutcome.Created)
         {
-            throw Refusal.Unavailable($"the volume group for the benchmark could not be created: {born}.");
+            throw Refusal.Unavailable($"the volume group for the benchmark could not be created: {outcome}.");
         }
         var opened = (OpenOutcome.Opened)await MetadataStore.OpenAsync([lun.Metadata], clock, "bench");
         var leases = lun.Window(0, 1 << 20);
         var fence = new PoolFence(1, _ => true, TimeSpan.Zero, TimeProvider.System, () => ReadLikeAConfirmationAsync(leases));
-        var place = new JournalPlace(lun.Metadata, lun.SizeBytes - JournalBytes, new JournalGeometry(new Region(0, JournalBytes), lun.SectorSize), Life);
+        var place = new JournalPlace(lun.Metadata, lun.SizeBytes - JournalBytes, new JournalGeometry(new Region(0, JournalBytes), lun.SectorSize), FixedId);
         OperationJournal? journal = null;
         var taken = await opened.Store.TakeOverAsync(
             fence, journal: async found => new TakeOverBasis(journal = new OperationJournal(place, fence.Epoch, await place.ReadAsync(found))));
@@ -139,7 +139,7 @@ static class ExtendBench
     static async Task ExtendAsync(PoolWorker worker, string name)
     {
         var answer = new JournalRecord.Answered(
-            new RequestId(1, Life, (ulong)Interlocked.Increment(ref asked)), OperationKind.Extend, Life, OperationOutcome.Done);
+            new RequestId(1, FixedId, (ulong)Interlocked.Increment(ref lastRequest)), OperationKind.Extend, FixedId, OperationOutcome.Done);
         var result = await worker.SubmitAsync($"extend {name}", draft => draft.Extend(name, draft.Find(name)!.ExtentCount + 1), answer);
         if (result is not PoolResult.Done)
         {

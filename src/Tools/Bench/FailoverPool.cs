@@ -8,7 +8,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
 {
     const long ExtentBytes = 16L << 20;
 
-    static readonly TimeSpan Patience = TimeSpan.FromMinutes(10), Poll = TimeSpan.FromMilliseconds(50);
+    static readonly TimeSpan RecoveryTimeout = TimeSpan.FromMinutes(10), Poll = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Time for the other node to notice a new term, and for a new node to finish JIT compilation.</summary>
     static readonly TimeSpan Settling = TimeSpan.FromSeconds(8);
@@ -76,8 +76,8 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
         await Task.Delay(Settling, stop);
         await (follower?.DisposeAsync() ?? default);
         follower = new NodeClient(nodes[1 - spm]!.Api.Address, TimeSpan.FromMinutes(1));
-        var made = await Spm.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 40, "cow", null), stop);
-        (volume, sizeBytes) = (made.Volume, made.AllocatedBytes);
+        var created = await Spm.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 40, "cow", null), stop);
+        (volume, sizeBytes) = (created.Volume, created.AllocatedBytes);
         await follower.ActivateAsync(volume, readOnly: false);
         await ExtendAsync();
     }
@@ -105,7 +105,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
     async Task<TimeSpan> UntilAsync(Func<Task<bool>> holds)
     {
         var (began, why) = (Stopwatch.GetTimestamp(), "no SPM");
-        for (; Stopwatch.GetElapsedTime(began) < Patience; await Task.Delay(Poll, stop))
+        for (; Stopwatch.GetElapsedTime(began) < RecoveryTimeout; await Task.Delay(Poll, stop))
         {
             try
             {
@@ -119,6 +119,6 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
                 why = refused.Message;
             }
         }
-        throw Refusal.Unavailable($"the pool with --takeover {takeover} did not recover within {Patience.TotalMinutes:0} minutes: {why}");
+        throw Refusal.Unavailable($"the pool with --takeover {takeover} did not recover within {RecoveryTimeout.TotalMinutes:0} minutes: {why}");
     }
 }

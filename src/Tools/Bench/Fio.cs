@@ -12,7 +12,7 @@ sealed record DiskLoad(string Pattern, int BlockBytes, int AtOnce)
 /// <summary>Runs fio in place of a guest, so that all servers get the same independent client.</summary>
 sealed class Fio(ChildProcesses children, long diskBytes)
 {
-    static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Use huge pages, as guest memory does. With small pages, the bare file would be slower than the servers on top of it.
@@ -26,7 +26,7 @@ sealed class Fio(ChildProcesses children, long diskBytes)
     /// <exception cref="Refusal">fio is not installed, or lacks its NBD engine.</exception>
     public async Task RequireAsync(CancellationToken stop)
     {
-        if ((await children.RunAsync("fio", ["--enghelp=nbd"], Patience, stop)).ExitCode != 0)
+        if ((await children.RunAsync("fio", ["--enghelp=nbd"], RunTimeout, stop)).ExitCode != 0)
         {
             throw Refusal.Unavailable("fio with its NBD engine is required to generate the load, but is not installed. "
                 + "Install the package fio (on Fedora and RHEL also fio-engine-nbd).");
@@ -49,8 +49,8 @@ sealed class Fio(ChildProcesses children, long diskBytes)
     {
         // With --thread, the job is not a child process, so it stops when fio is killed.
         var ran = await children.RunAsync(
-            "fio", ["--output-format=json", "--name=disk", "--thread", "--iomem_align=2097152", "--lat_percentiles=1", $"--size={diskBytes}", .. job], time + Patience, stop, hugePages);
-        return ran.ExitCode == 0 ? ran.Output[ran.Output.IndexOf('{', StringComparison.Ordinal)..] : throw Refusal.Unavailable($"fio failed: {ran.Words}");
+            "fio", ["--output-format=json", "--name=disk", "--thread", "--iomem_align=2097152", "--lat_percentiles=1", $"--size={diskBytes}", .. job], time + RunTimeout, stop, hugePages);
+        return ran.ExitCode == 0 ? ran.Output[ran.Output.IndexOf('{', StringComparison.Ordinal)..] : throw Refusal.Unavailable($"fio failed: {ran.Message}");
     }
 
     public sealed record Report(long Requests, double PerSecond, double P99Milliseconds);

@@ -17,7 +17,7 @@ static class GuestExtendBench
     static readonly WritePlan plan = new(512 << 20, 512 << 20, TimeSpan.FromSeconds(400 / 3.75), 128 << 10, 2, HeadBytes: 112 << 20);
 
     /// <summary>The delay between guest starts. Guests that started together would keep reaching their thresholds together.</summary>
-    static readonly TimeSpan Apart = TimeSpan.FromSeconds(1.1 / Guests);
+    static readonly TimeSpan StartInterval = TimeSpan.FromSeconds(1.1 / Guests);
 
     static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
 
@@ -44,7 +44,7 @@ static class GuestExtendBench
             foreach (var guest in guests)
             {
                 writing.Add(guest.Writer.RunAsync(Task.CompletedTask, stop));
-                await Task.Delay(Apart, stop);
+                await Task.Delay(StartInterval, stop);
             }
             await MeasureAsync(node, extends, Task.WhenAll(writing), progress, stop);
             guests.ForEach(guest => guest.Writer.FinishEarly());

@@ -27,19 +27,19 @@ static class MessagesBench
         await using var node = new BenchNode();
         using var key = NodeKey.Open(directory, Guid.Empty);
         var members = new OneKey(key);
-        await using var app = ApiServer.Build(listener, node, doors: new ApiDoors(members: members));
+        await using var app = ApiServer.Build(listener, node, settings: new ApiServerOptions(members: members));
         await app.StartAsync(stop);
 
         var (asking, answering) = (new TwoHosts(1, key.Hash), new TwoHosts(2, key.Hash));
-        await using var asker = MeshSystem.Start(
+        await using var client = MeshSystem.Start(
             new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(1, 1), key, asking, node, NullLogger.Instance);
         await using var answerer = MeshSystem.Start(
             new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(2, 1), key, answering, node, NullLogger.Instance);
         asking.Other = new Peer(new HostGeneration(2, 1), "127.0.0.1", answerer.Port);
-        answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", asker.Port);
-        asker.Found();
+        answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", client.Port);
+        client.Found();
         answerer.Join(answering.Other);
-        while (!asker.Reaches(asking.Other))
+        while (!client.Reaches(asking.Other))
         {
             await Task.Delay(100, stop);
         }
@@ -48,7 +48,7 @@ static class MessagesBench
         await using var http = new HttpClusterTransport(Timeout);
         await using var https = new HttpClusterTransport(Timeout, members: members);
         await using var fallback = new HttpClusterTransport(Timeout) { Sent = () => Interlocked.Increment(ref lost) };
-        (string Way, IClusterTransport Transport)[] ways = [("http", http), ("https", https), ("akka", new AkkaClusterTransport(() => asker, asking, fallback, Timeout, () => { }))];
+        (string Way, IClusterTransport Transport)[] ways = [("http", http), ("https", https), ("akka", new AkkaClusterTransport(() => client, asking, fallback, Timeout, () => { }))];
         var taken = new ConcurrentDictionary<(string Way, int AtOnce), (List<double> Milliseconds, TimeSpan Time)>();
         for (var round = 0; round <= Rounds; round++)
         {
@@ -114,7 +114,7 @@ static class MessagesBench
 
         public void Refuse(string at, bool answers) => throw new InvalidOperationException($"{at} has a different key");
 
-        public Task LookForAsync(string host, int port) => Task.CompletedTask;
+        public Task DiscoverAsync(string host, int port) => Task.CompletedTask;
     }
 
     /// <summary>A directory that lists exactly one other host.</summary>
@@ -128,11 +128,11 @@ static class MessagesBench
 
         public IReadOnlyList<Peer> Others => Other is { } other ? [other] : [];
 
-        public Peer? Find(HostGeneration life) => life == Other?.HostGeneration ? Other : null;
+        public Peer? Find(HostGeneration generation) => generation == Other?.HostGeneration ? Other : null;
 
         public Peer? At(string url) => Other;
 
-        public bool IsOver(HostGeneration life) => false;
+        public bool IsOver(HostGeneration generation) => false;
 
         public bool Knows(string shown) => shown == key;
     }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Tools.Bench;
 /// <remarks>sanlock uses libaio, which /proc/PID/io does not count; strace shows each request with its offset and length.</remarks>
 sealed class TracedSanlock : IAsyncDisposable
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60), Pause = TimeSpan.FromMilliseconds(50);
+    static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60), Pause = TimeSpan.FromMilliseconds(50);
     readonly string folder, file, trace;
     readonly Process strace;
     Process? holder;
@@ -115,9 +115,9 @@ sealed class TracedSanlock : IAsyncDisposable
         var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
-            if (Stopwatch.GetElapsedTime(started) > Patience)
+            if (Stopwatch.GetElapsedTime(started) > WaitTimeout)
             {
-                throw Refusal.Unavailable($"timed out after {Patience.TotalSeconds:0} s waiting for {what}. Run the benchmark again, "
+                throw Refusal.Unavailable($"timed out after {WaitTimeout.TotalSeconds:0} s waiting for {what}. Run the benchmark again, "
                     + "or run it without strace or sanlock available.");
             }
             await Task.Delay(Pause, stop);

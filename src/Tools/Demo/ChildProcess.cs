@@ -31,10 +31,10 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
     public void Freeze() => identity.Signal(Native.SIGSTOP);
 
     /// <returns>False if the process did not exit in time and was killed.</returns>
-    public async Task<bool> EndAsync(TimeSpan patience)
+    public async Task<bool> EndAsync(TimeSpan gracePeriod)
     {
         Terminate();
-        using var timeout = new CancellationTokenSource(patience);
+        using var timeout = new CancellationTokenSource(gracePeriod);
         try
         {
             await process.WaitForExitAsync(timeout.Token);

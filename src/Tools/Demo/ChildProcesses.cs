@@ -30,10 +30,10 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         return child;
     }
 
-    /// <summary>Runs a program and waits for it to exit, for at most <paramref name="patience"/>.</summary>
+    /// <summary>Runs a program and waits for it to exit, for at most <paramref name="timeout"/>.</summary>
     /// <exception cref="Refusal">The process cannot be started, or does not exit in time.</exception>
     public async Task<ToolOutcome> RunAsync(
-        string program, IEnumerable<string> arguments, TimeSpan patience, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
+        string program, IEnumerable<string> arguments, TimeSpan timeout, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
     {
         // setpriv reports a missing program as not executable if PATH has a directory that the user cannot search.
         if (ProcessRunner.Find(program, SystemFolders) is null)
@@ -42,7 +42,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         }
         var process = await SpawnAsync(program, arguments, environment?.Select(one => (one.Key, (string?)one.Value)) ?? []);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         try
         {
             var (code, output, errors) = await process.CaptureAsync(limit.Token);
@@ -50,7 +50,7 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            throw Refusal.Unavailable($"{program} did not exit within {patience.TotalSeconds:0} s and was killed.");
+            throw Refusal.Unavailable($"{program} did not exit within {timeout.TotalSeconds:0} s and was killed.");
         }
     }
 

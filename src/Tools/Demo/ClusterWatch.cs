@@ -10,7 +10,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
     static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A hung node must not block the polling of the others.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
 
     readonly long began = Stopwatch.GetTimestamp();
     readonly Dictionary<int, (StatusReply? Status, IReadOnlyList<GuestReply> Guests)> last = [];
@@ -47,7 +47,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         {
             do
             {
-                await LookAsync(stop);
+                await PollAsync(stop);
             }
             while (await timer.WaitForNextTickAsync(stop));
         }
@@ -57,10 +57,10 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         }
     }
 
-    public Task LookAsync(CancellationToken stop) => Task.WhenAll(Alive.Select(node => LookAsync(node, stop)));
+    public Task PollAsync(CancellationToken stop) => Task.WhenAll(Alive.Select(node => PollAsync(node, stop)));
 
-    /// <exception cref="Refusal">The condition was not met within <paramref name="patience"/>, or a node exited.</exception>
-    public async Task WaitForAsync(string what, Func<ClusterWatch, bool> reached, TimeSpan patience, CancellationToken stop)
+    /// <exception cref="Refusal">The condition was not met within <paramref name="timeout"/>, or a node exited.</exception>
+    public async Task WaitForAsync(string what, Func<ClusterWatch, bool> reached, TimeSpan timeout, CancellationToken stop)
     {
         var waiting = Stopwatch.GetTimestamp();
         while (!reached(this))
@@ -69,19 +69,19 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
             {
                 throw Refusal.Unavailable($"{dead.Name} exited with code {dead.Process.ExitCode} while waiting for {what}.");
             }
-            if (Stopwatch.GetElapsedTime(waiting) > patience)
+            if (Stopwatch.GetElapsedTime(waiting) > timeout)
             {
-                throw Refusal.Unavailable($"no {what} within {patience.TotalSeconds:0} s; the nodes report: "
+                throw Refusal.Unavailable($"no {what} within {timeout.TotalSeconds:0} s; the nodes report: "
                     + string.Join(", ", nodes.Select(node => $"{node.Name} {StatusOf(node)?.Role ?? "nothing"}")));
             }
             await Task.Delay(20, stop);
         }
     }
 
-    async Task LookAsync(NodeProcess node, CancellationToken stop)
+    async Task PollAsync(NodeProcess node, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(Patience);
+        limit.CancelAfter(PollTimeout);
         try
         {
             var status = await node.Api.StatusAsync().WaitAsync(limit.Token);

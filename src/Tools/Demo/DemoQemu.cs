@@ -61,11 +61,11 @@ sealed class DemoQemu : IAsyncDisposable
         await ExecuteAsync("block-export-del", json => json.WriteString("id", Export), stop);
         await ExecuteAsync("nbd-server-stop", null, stop);
         await ExecuteAsync("quit", null, stop);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(TimeSpan.FromSeconds(30));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        timeout.CancelAfter(TimeSpan.FromSeconds(30));
         try
         {
-            await process.WaitForExitAsync(patience.Token);
+            await process.WaitForExitAsync(timeout.Token);
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {

@@ -9,7 +9,7 @@ static class DemoRun
     {
         IDemoView view = options.Json || Console.IsOutputRedirected ? new PlainView() : new LiveView();
         var board = new DemoBoard();
-        Leftovers.Remove(view.Say);
+        Leftovers.Remove(view.Report);
         var (summary, broken) = await view.ShowAsync(board, async () =>
         {
             using var run = RunDirectory.Create(options.Keep, DemoShow.NeededBytes);
@@ -21,7 +21,7 @@ static class DemoRun
         {
             await Console.Error.WriteLineAsync($"spm: {trouble}");
         }
-        return summary.Held && broken.Count == 0 ? 0 : 1;
+        return summary.Passed && broken.Count == 0 ? 0 : 1;
     }
 
     static void Print(DemoOptions options, DemoSummary summary)
@@ -59,6 +59,6 @@ static class DemoRun
             Console.Out.WriteLine($"Kept in {Path.GetFullPath(kept)}: the logs{(options.Lun is null ? " and the LUN" : "")}.");
         }
         Console.Out.WriteLine();
-        Console.Out.WriteLine(summary.Held ? "All checks passed." : "Some checks FAILED.");
+        Console.Out.WriteLine(summary.Passed ? "All checks passed." : "Some checks FAILED.");
     }
 }

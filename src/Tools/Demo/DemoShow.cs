@@ -18,7 +18,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
 
     static readonly LeaseTiming Demo = new(TimeSpan.FromSeconds(1), TimeSpan.Zero), Usual = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
 
-    static readonly TimeSpan ElectionPatience = TimeSpan.FromSeconds(90), WritingPatience = TimeSpan.FromMinutes(3);
+    static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(90), WritingTimeout = TimeSpan.FromMinutes(3);
 
     readonly List<string> broken = [];
 
@@ -34,8 +34,8 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         List<DemoGuest> guests = [];
         try
         {
-            await cluster.WaitForAsync("leader known to all hosts", Agreed, ElectionPatience, stop);
-            view.Say($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
+            await cluster.WaitForAsync("leader known to all hosts", Agreed, ElectionTimeout, stop);
+            view.Report($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
             var bound = options.IsQuick ? QuickBoundSeconds : cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
             var killAfter = options.Writing * KillAfter;
             // Even with a short --seconds, the guests must still be writing when the next SPM takes over.
@@ -47,12 +47,12 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             {
                 await guest.ShutDownAsync(stop);
             }
-            await cluster.LookAsync(stop);
+            await cluster.PollAsync(stop);
             var history = await cluster.Alive.First().Api.AskAsync(new EventsRequest()).WaitAsync(stop);
             await watching.CancelAsync();
             await watch;
-            view.Say("guests are stopped; verifying the storage with independent tools");
-            var (verified, skipped) = await new DemoVerdict(children, run, cluster, lun, view, broken).RunAsync(guests, stop);
+            view.Report("guests are stopped; verifying the storage with independent tools");
+            var (verified, skipped) = await new DemoVerifier(children, run, cluster, lun, view, broken).RunAsync(guests, stop);
             return (Summarise(cluster, guests, failover, verified, skipped) with { History = history }, broken);
         }
         finally
@@ -73,12 +73,12 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
     {
         if (options.IsQuick)
         {
-            view.Say("default timeouts with quick takeover: a silent SPM is deposed within seconds, and the guests use their headroom");
+            view.Report("default timeouts with quick takeover: a silent SPM is deposed within seconds, and the guests use their headroom");
             return;
         }
-        view.Say($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
+        view.Report($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
             + $"s{(options.OnFiles ? "" : ", UNSAFE for data that matters")}");
-        view.Say(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
+        view.Report(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
             + $"{new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and guests are not affected"
             : $"the defaults for a pool are 10 s and a 60 s watchdog: failover then takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, "
                 + "and guests that need space meanwhile are paused, unless the pool has --takeover quick");
@@ -102,9 +102,9 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, .. settings], TimeSpan.FromMinutes(2), stop);
         if (created.ExitCode != 0)
         {
-            throw Refusal.Conflict($"{created.Words} The demo requires an empty LUN and never wipes one.");
+            throw Refusal.Conflict($"{created.Message} The demo requires an empty LUN and never wipes one.");
         }
-        view.Say($"created a storage domain on {lun}");
+        view.Report($"created a storage domain on {lun}");
         return lun;
     }
 
@@ -116,9 +116,9 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             NodeProcess.ProgramPath, ["domain", "create", "--kind", "file", "--domain", parent, "--uuid", $"{domain}", "--io-timeout", "1"], TimeSpan.FromMinutes(2), stop);
         if (created.ExitCode != 0)
         {
-            throw Refusal.Conflict(created.Words);
+            throw Refusal.Conflict(created.Message);
         }
-        view.Say($"created a storage domain in {parent}");
+        view.Report($"created a storage domain in {parent}");
         return Path.Combine(parent, $"{domain}");
     }
 
@@ -133,7 +133,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             var host = followers[(number - 1) % followers.Length];
             guests.Add(await DemoGuest.StartAsync(children, run, host, $"guest{number}", VirtualBytes, plan, stop));
             board.Guests = [.. guests];
-            view.Say($"guest{number} runs on {host.Name}: a thin disk of {VirtualBytes >> 30} GiB in a real QEMU");
+            view.Report($"guest{number} runs on {host.Name}: a thin disk of {VirtualBytes >> 30} GiB in a real QEMU");
         }
     }
 
@@ -141,13 +141,13 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         ClusterWatch cluster, IReadOnlyList<DemoGuest> guests, TimeSpan killAfter, TimeSpan paced, CancellationToken stop)
     {
         using var writing = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        writing.CancelAfter(paced + WritingPatience);
+        writing.CancelAfter(paced + WritingTimeout);
         var recovered = new TaskCompletionSource();
         var writers = guests.Select(guest => guest.Writer.RunAsync(recovered.Task, writing.Token)).ToArray();
         try
         {
             await Task.Delay(killAfter, stop);
-            view.Say($"killing the SPM, {cluster.Leader?.Name} (SIGKILL); the guests keep writing");
+            view.Report($"killing the SPM, {cluster.Leader?.Name} (SIGKILL); the guests keep writing");
             var failover = await Failover.RunAsync(cluster, board, stop);
             failover = options.IsQuick && failover.Successor is not null ? failover with { BoundSeconds = QuickBoundSeconds } : failover;
             if (failover.Successor is not { } successor)
@@ -156,7 +156,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
                     $"no host took over from {failover.Killed.Name} within three times the bound of {failover.BoundSeconds:0.0} s; "
                     + "--keep DIR keeps the logs.");
             }
-            view.Say($"{successor.Name} is the SPM after {failover.Seconds:0.00} s (bound {failover.BoundSeconds:0.0} s)");
+            view.Report($"{successor.Name} is the SPM after {failover.Seconds:0.00} s (bound {failover.BoundSeconds:0.0} s)");
             recovered.SetResult();
             await Task.WhenAll(writers);
             return failover;

@@ -33,7 +33,7 @@ public sealed record DemoSummary(
 {
     /// <summary>Whether all checks passed.</summary>
     [JsonIgnore]
-    public bool Held =>
+    public bool Passed =>
         Verified.Count > 0 && Verified.All(fact => fact.Ok) && GuestWriteErrors == 0 && (Extends > 0 || Kind == "file")
         && FailoverSeconds is { } seconds && seconds <= FailoverBoundSeconds;
 }

@@ -19,10 +19,10 @@ sealed class ExtendLog
             foreach (var (guest, disk) in guests.SelectMany(guest => guest.Disks.Select(disk => (guest, disk))))
             {
                 var key = (guest.Name, disk.Volume);
-                var (count, lookedAt) = seen.GetValueOrDefault(key);
+                var (count, polledAt) = seen.GetValueOrDefault(key);
                 foreach (var milliseconds in disk.LatenciesMilliseconds.Skip(count))
                 {
-                    extends.Add(new(milliseconds, lookedAt - TimeSpan.FromMilliseconds(milliseconds), now));
+                    extends.Add(new(milliseconds, polledAt - TimeSpan.FromMilliseconds(milliseconds), now));
                 }
                 seen[key] = (disk.LatenciesMilliseconds.Count, now);
             }

@@ -37,15 +37,15 @@ sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
     public Task WriteHeadAsync(CancellationToken stop) =>
         Task.WhenAll(Enumerable.Range(0, plan.Depth).Select(_ => WorkAsync(plan.HeadBytes, 0, Task.CompletedTask, stop)));
 
-    /// <param name="letLoose">The unpaced writes wait for this task as well as for the paced time.</param>
-    public async Task RunAsync(Task letLoose, CancellationToken stop)
+    /// <param name="unpacedStart">The unpaced writes wait for this task as well as for the paced time.</param>
+    public async Task RunAsync(Task unpacedStart, CancellationToken stop)
     {
         var began = Stopwatch.GetTimestamp();
-        await Task.WhenAll(Enumerable.Range(0, plan.Depth).Select(_ => WorkAsync(plan.TotalBytes, began, letLoose, stop)));
+        await Task.WhenAll(Enumerable.Range(0, plan.Depth).Select(_ => WorkAsync(plan.TotalBytes, began, unpacedStart, stop)));
         await CountAsync("flush", () => disk.FlushAsync(stop));
     }
 
-    async Task WorkAsync(long endBytes, long began, Task letLoose, CancellationToken stop)
+    async Task WorkAsync(long endBytes, long began, Task unpacedStart, CancellationToken stop)
     {
         var buffer = new byte[plan.RequestBytes];
         while (TakeOffset(endBytes) is { } offset)
@@ -58,7 +58,7 @@ sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
             }
             if (offset >= plan.PacedBytes)
             {
-                await letLoose.WaitAsync(stop);
+                await unpacedStart.WaitAsync(stop);
             }
             if (await CountAsync($"write of {buffer.Length} bytes at {offset}", () => disk.WriteAsync(offset, buffer, stop)))
             {

@@ -4,7 +4,7 @@ namespace OvirtSpm.Tools.Demo;
 interface IDemoView
 {
     /// <summary>Shows a one-line message.</summary>
-    void Say(string what);
+    void Report(string what);
 
     /// <summary>Keeps displaying the board until <paramref name="run"/> completes.</summary>
     Task<T> ShowAsync<T>(DemoBoard board, Func<Task<T>> run);

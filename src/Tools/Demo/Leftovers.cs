@@ -8,10 +8,10 @@ namespace OvirtSpm.Tools.Demo;
 static class Leftovers
 {
     /// <summary>A directory without an owner file may still be being created, until it reaches this age.</summary>
-    static readonly TimeSpan Newborn = TimeSpan.FromMinutes(1);
+    static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(1);
 
-    /// <param name="told">Receives one line for each item removed.</param>
-    public static void Remove(Action<string> told)
+    /// <param name="report">Receives one line for each item removed.</param>
+    public static void Remove(Action<string> report)
     {
         foreach (var directory in RunDirectory.Places().SelectMany(place => Directory.EnumerateDirectories(place, RunDirectory.Prefix + "*")))
         {
@@ -19,10 +19,10 @@ static class Leftovers
             {
                 foreach (var pid in KillChildren(directory))
                 {
-                    told($"killed process {pid}, left by an earlier run in {directory}");
+                    report($"killed process {pid}, left by an earlier run in {directory}");
                 }
                 OwnDirectory.RemoveTree(directory);
-                told($"removed {directory}, left by an earlier run");
+                report($"removed {directory}, left by an earlier run");
             }
         }
     }
@@ -68,7 +68,7 @@ static class Leftovers
         }
     }
 
-    static bool IsOld(string directory) => DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > Newborn;
+    static bool IsOld(string directory) => DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > GracePeriod;
 
     static void WaitForEnd(ProcessIdentity process)
     {

@@ -12,7 +12,7 @@ sealed class LiveView : IDemoView
     readonly Queue<string> sentences = new();
     readonly System.Diagnostics.Stopwatch clock = System.Diagnostics.Stopwatch.StartNew();
 
-    public void Say(string what)
+    public void Report(string what)
     {
         lock (sentences)
         {

@@ -12,7 +12,7 @@ static class LogTail
             using var log = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
             log.Seek(-Math.Min(log.Length, LongestBytes), SeekOrigin.End);
             using var reader = new StreamReader(log);
-            return reader.ReadToEnd().Trim() is { Length: > 0 } said ? said : "it logged nothing";
+            return reader.ReadToEnd().Trim() is { Length: > 0 } text ? text : "it logged nothing";
         }
         catch (IOException)
         {

@@ -40,8 +40,8 @@ sealed class NodeProcess : IDisposable
 
     static async Task<string> WaitForUrlAsync(ChildProcess process, string file, string log, CancellationToken stop)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        patience.CancelAfter(TimeSpan.FromSeconds(60));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        timeout.CancelAfter(TimeSpan.FromSeconds(60));
         while (!File.Exists(file))
         {
             if (process.HasExited)
@@ -50,7 +50,7 @@ sealed class NodeProcess : IDisposable
             }
             try
             {
-                await Task.Delay(10, patience.Token);
+                await Task.Delay(10, timeout.Token);
             }
             catch (OperationCanceledException) when (!stop.IsCancellationRequested)
             {

@@ -9,7 +9,7 @@ sealed class PlainView : IDemoView
 
     readonly long began = Stopwatch.GetTimestamp();
 
-    public void Say(string what) => Console.Error.WriteLine($"[{Stopwatch.GetElapsedTime(began).TotalSeconds,5:0.0} s] {what}");
+    public void Report(string what) => Console.Error.WriteLine($"[{Stopwatch.GetElapsedTime(began).TotalSeconds,5:0.0} s] {what}");
 
     public async Task<T> ShowAsync<T>(DemoBoard board, Func<Task<T>> run)
     {
@@ -22,7 +22,7 @@ sealed class PlainView : IDemoView
             {
                 foreach (var row in board.Volumes())
                 {
-                    Say($"  {row[0]} on {row[1]}: {row[3]} written, {row[2]} allocated, {row[4]} extends, last {row[5]}");
+                    Report($"  {row[0]} on {row[1]}: {row[3]} written, {row[2]} allocated, {row[4]} extends, last {row[5]}");
                 }
             }
         }

@@ -53,10 +53,10 @@ sealed class RunDirectory : IDisposable
         var run = new RunDirectory(path, keep is null ? System.IO.Path.Combine(Places().First(), name) : System.IO.Path.GetFullPath(keep));
         try
         {
-            run.Make(path);
+            run.CreateOwned(path);
             if (keep is null && run.Data != path)
             {
-                run.Make(run.Data);
+                run.CreateOwned(run.Data);
             }
             run.CheckData(neededBytes);
             return run;
@@ -87,7 +87,7 @@ sealed class RunDirectory : IDisposable
         }
     }
 
-    void Make(string directory)
+    void CreateOwned(string directory)
     {
         Directory.CreateDirectory(directory, Private);
         temporary.Add(directory);

@@ -9,15 +9,15 @@ sealed record ToolOutcome(int ExitCode, string Output, string Errors)
     public bool IsMissing => ExitCode == Missing;
 
     /// <summary>The error message of an spm command, without its "spm: " prefix.</summary>
-    public string Words => Errors.Trim() is var said && said.StartsWith("spm: ", StringComparison.Ordinal) ? said["spm: ".Length..] : Excerpt;
+    public string Message => Errors.Trim() is var text && text.StartsWith("spm: ", StringComparison.Ordinal) ? text["spm: ".Length..] : Excerpt;
 
     /// <summary>The end of the tool's output as one line, for error messages.</summary>
     public string Excerpt
     {
         get
         {
-            var said = (Errors + " " + Output).ReplaceLineEndings(" ").Trim();
-            return said.Length <= 300 ? said : "…" + said[^300..];
+            var text = (Errors + " " + Output).ReplaceLineEndings(" ").Trim();
+            return text.Length <= 300 ? text : "…" + text[^300..];
         }
     }
 }

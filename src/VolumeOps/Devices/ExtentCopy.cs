@@ -12,14 +12,14 @@ static class ExtentCopy
     public const int PieceBytes = 4 << 20;
 
     /// <param name="source">Must supply as many bytes as <paramref name="target"/> holds.</param>
-    /// <param name="mayGoOn">The fence of the target's SPM. The source checks its own.</param>
+    /// <param name="mayContinue">The fence of the target's SPM. The source checks its own.</param>
     /// <param name="done">
     /// Receives the byte count of each step. The total is twice the length, because it includes the verification.
     /// </param>
     /// <param name="isEmpty">The target already reads as zeros, so all-zero pieces are skipped and it stays sparse.</param>
     /// <exception cref="Refusal">The term ended or the verification failed. The target must not be used.</exception>
     public static async Task RunAsync(
-        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayGoOn, Action<long> done, CancellationToken stop, bool isEmpty = false)
+        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<long> done, CancellationToken stop, bool isEmpty = false)
     {
         var pieces = Pieces(target);
         var written = new byte[pieces.Count][];
@@ -31,7 +31,7 @@ static class ExtentCopy
             {
                 await reading;
                 reading = Ahead(index + 1, next);
-                Check(name, mayGoOn, stop);
+                Check(name, mayContinue, stop);
                 written[index] = await WriteAsync(piece, Part(buffer, piece), isEmpty);
                 done(piece.LengthBytes);
                 (buffer, next) = (next, buffer);
@@ -48,7 +48,7 @@ static class ExtentCopy
         }
         foreach (var (index, piece) in pieces.Index())
         {
-            Check(name, mayGoOn, stop);
+            Check(name, mayContinue, stop);
             await piece.To.ReadAsync(piece.ToBytes, Part(buffer, piece));
             if (!Digest(Part(buffer, piece)).AsSpan().SequenceEqual(written[index]))
             {
@@ -82,10 +82,10 @@ static class ExtentCopy
 
     static Memory<byte> Part(byte[] buffer, Piece piece) => buffer.AsMemory(0, (int)piece.LengthBytes);
 
-    static void Check(string name, Func<bool> mayGoOn, CancellationToken stop)
+    static void Check(string name, Func<bool> mayContinue, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
-        if (!mayGoOn())
+        if (!mayContinue())
         {
             throw Refusal.NotLeader(
                 $"this host stopped being SPM while volume {name} was being copied. The volume stays where it was; try again.");

@@ -31,7 +31,7 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     /// <summary>
     /// Resets the idle timer. The target needs this while it verifies its copy, because it sends no reads during that time.
     /// </summary>
-    public void Hear() => session.Hear();
+    public void KeepAlive() => session.KeepAlive();
 
     /// <exception cref="Refusal">The volume is not part of the chain.</exception>
     public MovedVolume Volume(Guid volume) => Chain?.Volumes.FirstOrDefault(one => one.Uuid == volume)

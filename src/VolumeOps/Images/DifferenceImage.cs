@@ -41,20 +41,20 @@ static class DifferenceImage
     internal static IEnumerable<DiskRun> OnClusters(IReadOnlyList<DiskRun> runs, long sizeBytes)
     {
         const int cluster = Qcow2Writer.ClusterBytes;
-        var told = 0L;
+        var emitted = 0L;
         foreach (var run in runs)
         {
             var (start, end) = (run.Start, run.Start + run.Length);
             var (first, last) = (Math.Min(sizeBytes, (start + cluster - 1) / cluster * cluster), end == sizeBytes ? end : end / cluster * cluster);
-            if (first > told)
+            if (first > emitted)
             {
-                yield return new DiskRun(told, first - told, Zero: false);
-                told = first;
+                yield return new DiskRun(emitted, first - emitted, Zero: false);
+                emitted = first;
             }
-            if (last > told)
+            if (last > emitted)
             {
-                yield return run with { Start = told, Length = last - told };
-                told = last;
+                yield return run with { Start = emitted, Length = last - emitted };
+                emitted = last;
             }
         }
     }

@@ -87,7 +87,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
 
     async Task RefuseBusyAsync(VolumeInfo volume)
     {
-        await LiveMarks.RefuseInWorkAsync(work, volume);
+        await LiveMarks.RefuseIfInUseAsync(work, volume);
         if (work.IsMerging(volume))
         {
             // The parent may already contain part of this volume's data, and would be inconsistent without it.

@@ -7,7 +7,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// <param name="what">The operation's name in error messages, such as "an upload".</param>
 sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock) where T : class
 {
-    static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     readonly Lock gate = new();
     readonly TaskCompletionSource opened = New(), finished = New(), drained = New();
@@ -15,18 +15,18 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     Func<bool> holds = () => false;
     bool closed;
     int inFlight;
-    long heard = clock.GetTimestamp();
+    long lastActivity = clock.GetTimestamp();
 
     /// <summary>Completes when the session starts accepting requests.</summary>
     public Task Opened => opened.Task;
 
     /// <summary>Returns after <see cref="Finish"/>, once no request is in flight. Throws if the session ends in any other way.</summary>
-    /// <param name="mayGoOn">The SPM's fence. After its deadline, another host may change the disk.</param>
-    public async Task RunAsync(T target, Func<bool> mayGoOn, CancellationToken stop)
+    /// <param name="mayContinue">The SPM's fence. After its deadline, another host may change the disk.</param>
+    public async Task RunAsync(T target, Func<bool> mayContinue, CancellationToken stop)
     {
         lock (gate)
         {
-            (disk, holds, heard) = (target, mayGoOn, clock.GetTimestamp());
+            (disk, holds, lastActivity) = (target, mayContinue, clock.GetTimestamp());
         }
         opened.SetResult();
         try
@@ -34,7 +34,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
             while (!finished.Task.IsCompleted)
             {
                 stop.ThrowIfCancellationRequested();
-                if (!mayGoOn())
+                if (!mayContinue())
                 {
                     throw TermEnded();
                 }
@@ -44,7 +44,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                         $"no request arrived for {idleLimit.TotalMinutes:0.#} minutes, so {what} was cancelled. Start it again.");
                 }
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                var pause = Pause.ForAsync(Look, clock, ended.Token);
+                var pause = Pause.ForAsync(PollInterval, clock, ended.Token);
                 await Task.WhenAny(finished.Task, pause);
                 ended.Cancel();
                 await pause;
@@ -58,8 +58,8 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     }
 
     /// <summary>Stops accepting requests; those in flight still complete. Idempotent.</summary>
-    /// <param name="judge">A precondition check. If it throws, the session stays open.</param>
-    public void Finish(Action? judge = null)
+    /// <param name="validate">A precondition check. If it throws, the session stays open.</param>
+    public void Finish(Action? validate = null)
     {
         lock (gate)
         {
@@ -68,18 +68,18 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                 return;
             }
             Disk();
-            judge?.Invoke();
+            validate?.Invoke();
             closed = true;
             finished.SetResult();
         }
     }
 
     /// <summary>Resets the idle timer.</summary>
-    public void Hear()
+    public void KeepAlive()
     {
         lock (gate)
         {
-            heard = clock.GetTimestamp();
+            lastActivity = clock.GetTimestamp();
         }
     }
 
@@ -108,7 +108,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
             lock (gate)
             {
                 inFlight--;
-                heard = clock.GetTimestamp();
+                lastActivity = clock.GetTimestamp();
                 if (closed && inFlight == 0)
                 {
                     drained.TrySetResult();
@@ -128,7 +128,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     {
         lock (gate)
         {
-            return inFlight == 0 && clock.GetElapsedTime(heard) > idleLimit;
+            return inFlight == 0 && clock.GetElapsedTime(lastActivity) > idleLimit;
         }
     }
 

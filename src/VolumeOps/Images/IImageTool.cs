@@ -47,5 +47,5 @@ interface IImageTool
     Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop);
 
     /// <summary>Sets the backing file name of a qcow2 image, or clears it if the parent is null. The data is not changed.</summary>
-    Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop);
+    Task SetBackingAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop);
 }

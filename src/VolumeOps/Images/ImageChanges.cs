@@ -11,7 +11,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
     /// <summary>The journal's operation kind for a change; null if it is not journaled as an operation.</summary>
     public static OperationKind? KindOf(VolumeChange change) => change switch
     {
-        VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Squash => OperationKind.Merge,
+        VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.DeleteSnapshot => OperationKind.Merge,
         VolumeChange.Resize => OperationKind.Resize,
         _ => null,
     };
@@ -19,16 +19,16 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
     /// <returns>The volume as it is afterwards; after a merge the parent.</returns>
     public Task<VolumeInfo> ChangeAsync(VolumeChange change, RequestId? id, CancellationToken stop, IProgress<double>? progress = null)
     {
-        var (volume, told) = (work.Find(change.Volume), progress ?? new Progress<double>());
+        var (volume, reporter) = (work.Find(change.Volume), progress ?? new Progress<double>());
         return change switch
         {
             VolumeChange.Reduce => new ImageReduction(work, imager.Content, policy).ReduceAsync(volume, change.ExpectedGeneration, stop),
             VolumeChange.Resize to => Resize().ResizeAsync(volume, to.VirtualSizeBytes, id, change.ExpectedGeneration, stop),
-            VolumeChange.Share => new ImageLabels(work).ShareAsync(volume, change.ExpectedGeneration),
-            VolumeChange.Describe to => new ImageLabels(work).DescribeAsync(volume, to.Alias, change.ExpectedGeneration),
-            VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, told, stop),
-            VolumeChange.Squash asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, told, stop),
-            VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, told, stop),
+            VolumeChange.MakeTemplate => new ImageLabels(work).MakeTemplateAsync(volume, change.ExpectedGeneration),
+            VolumeChange.Rename to => new ImageLabels(work).RenameAsync(volume, to.Alias, change.ExpectedGeneration),
+            VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, reporter, stop),
+            VolumeChange.DeleteSnapshot asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, reporter, stop),
+            VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, reporter, stop),
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
                 "only volumes on local storage can be reset on each activation. " +
                 "In this domain, create a new volume with 'spm volume create --parent TEMPLATE'."),

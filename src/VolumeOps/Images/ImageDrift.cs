@@ -14,7 +14,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         CreateVolumeRequest create => BeforeAsync(create.Parent ?? create.Source),
         RefreshVolumeRequest refresh => BeforeAsync(refresh.Volume),
         // A snapshot checks its disks itself, once no QEMU can change them.
-        VolumeChange change and not (VolumeChange.Describe or VolumeChange.Set or VolumeChange.Freeze) => BeforeAsync(change.Volume),
+        VolumeChange change and not (VolumeChange.Rename or VolumeChange.Set or VolumeChange.CreateSnapshot) => BeforeAsync(change.Volume),
         _ => Task.CompletedTask,
     };
 

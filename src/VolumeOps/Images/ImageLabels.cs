@@ -4,7 +4,7 @@ namespace OvirtSpm.VolumeOps.Images;
 sealed class ImageLabels(ImageWork work)
 {
     /// <summary>Turns a volume into a template, which is permanently read-only.</summary>
-    public async Task<VolumeInfo> ShareAsync(VolumeInfo volume, int? generation = null)
+    public async Task<VolumeInfo> MakeTemplateAsync(VolumeInfo volume, int? generation = null)
     {
         var slot = ImageWork.Usable(volume, "cannot become a template").Slot!;
         if (slot.Role == VolumeRole.Shared)
@@ -44,7 +44,7 @@ sealed class ImageLabels(ImageWork work)
         }
     }
 
-    public async Task<VolumeInfo> DescribeAsync(VolumeInfo volume, string alias, int? generation = null)
+    public async Task<VolumeInfo> RenameAsync(VolumeInfo volume, string alias, int? generation = null)
     {
         VolumeSpec.RefuseBadAlias(alias, volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);

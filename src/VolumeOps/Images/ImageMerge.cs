@@ -86,7 +86,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         (top, below) = (work.Find(top.Name), work.Find(below.Name));
         if (top.Slot!.Legality == VolumeLegality.Legal)
         {
-            below = await BringDownAsync(operation, top, below, child, progress, stop);
+            below = await CommitAndRelinkAsync(operation, top, below, child, progress, stop);
             top = await work.WriteSlotAsync(top, slot => slot with { Legality = VolumeLegality.Illegal });
         }
         if (below.Slot!.Legality != VolumeLegality.Legal)
@@ -109,28 +109,28 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         return work.Find(below.Name);
     }
 
-    async Task<VolumeInfo> BringDownAsync(
+    async Task<VolumeInfo> CommitAndRelinkAsync(
         JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
     {
         // If the child already names the lower volume, the commit is complete, and the disk may have been read that way since.
         if (child?.Slot?.Parent != below.Uuid)
         {
             var had = below.AllocatedBytes;
-            below = await WriteDownAsync(operation, top, below, child, progress, stop);
+            below = await CommitDataAsync(operation, top, below, child, progress, stop);
             if (below.Tags.PartOf is not null)
             {
                 await work.MarkPartAsync(below, null);
             }
-            below = await GiveBackAsync(below, had, top.Slot!.CapacityBytes, isLeaf: child is null, stop);
+            below = await FreeExcessAsync(below, had, top.Slot!.CapacityBytes, isLeaf: child is null, stop);
         }
         if (child is not null)
         {
-            await work.NameParentAsync(work.Find(child.Name), below.Uuid);
+            await work.SetParentAsync(work.Find(child.Name), below.Uuid);
         }
         return below;
     }
 
-    async Task<VolumeInfo> WriteDownAsync(
+    async Task<VolumeInfo> CommitDataAsync(
         JournalRecord.Begun operation, VolumeInfo top, VolumeInfo below, VolumeInfo? child, IProgress<double> progress, CancellationToken stop)
     {
         var isMarked = below.Slot!.Legality != VolumeLegality.Legal;
@@ -151,7 +151,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
             await tool.CommitAsync([.. work.Chain(top).Select(work.Layer)], work.MayWrite, progress, stop);
             if (child is not null)
             {
-                await tool.NameParentAsync(work.Layer(work.Find(child.Name)), work.Layer(below), work.MayWrite, stop);
+                await tool.SetBackingAsync(work.Layer(work.Find(child.Name)), work.Layer(below), work.MayWrite, stop);
             }
             return below;
         }
@@ -164,17 +164,17 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 await work.WriteSlotAsync(work.Find(below.Name), slot => slot with { Legality = VolumeLegality.Legal });
             }
             work.End(operation, OperationOutcome.Undone);
-            throw isMarked ? TakenBack(top, below, why) : why;
+            throw isMarked ? RolledBack(top, below, why) : why;
         }
     }
 
-    static Refusal TakenBack(VolumeInfo top, VolumeInfo below, Refusal why) => new(why.Code,
+    static Refusal RolledBack(VolumeInfo top, VolumeInfo below, Refusal why) => new(why.Code,
         $"{why.Message.TrimEnd('.')}. The merge was rolled back: volume {top.Name} has the same content as before and can be used. Its " +
         $"parent {below.Name} may already contain part of its data and can only be used through it. " +
         $"Fix the cause and merge again, or copy the disk into a single volume with 'spm volume create --from {top.Name}'.");
 
     /// <summary>Frees the extents that were allocated for the merge but not used. This is best effort: 'reduce' can do it later.</summary>
-    async Task<VolumeInfo> GiveBackAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
+    async Task<VolumeInfo> FreeExcessAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
     {
         if (work.Find(below.Name) is var now && now.AllocatedBytes <= had)
         {

@@ -84,7 +84,7 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     public abstract Task ReduceAsync(VolumeInfo volume, long bytes);
 
     /// <summary>Records a new parent for the volume. The caller ensures that the disk's contents stay the same.</summary>
-    public abstract Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent);
+    public abstract Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent);
 
     /// <summary>
     /// Marks a volume as half merged: it contains part of <paramref name="of"/>, and is consistent only when read through that volume. Null
@@ -99,7 +99,7 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// </summary>
     public abstract Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0);
 
-    public void End(JournalRecord.Begun operation, OperationOutcome outcome) => journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+    public void End(JournalRecord.Begun operation, OperationOutcome outcome) => journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
 
     /// <summary>Hands the operation, if it is still open, to the recovery of this SPM or the next.</summary>
     public void Leave(JournalRecord.Begun operation) => journal.Leave(operation);

@@ -26,7 +26,7 @@ static class ImpliedNames
 
     static IEnumerable<string> ChangedBy(IPoolRequest request, ImageWork work) => request switch
     {
-        VolumeChange.Freeze asked => (asked.With ?? []).Prepend(asked.Volume),
+        VolumeChange.CreateSnapshot asked => (asked.With ?? []).Prepend(asked.Volume),
         VolumeChange.Resize or VolumeChange.Reduce or VolumeChange.Set { Description: null } => [],
         VolumeChange asked => [asked.Volume],
         // An overlay on a top that stores its own name changes no other layer's name.

@@ -93,7 +93,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
     async Task DepartAsync(IReadOnlyList<VolumeInfo> chain, Func<ILeavingChain, Task> copy)
     {
         using var locked = work.Locks.Take(chain.Select(volume => volume.Uuid));
-        LettingGo? going = null;
+        PendingRemoval? removal = null;
         try
         {
             await using (await work.HoldAsync(chain))
@@ -105,14 +105,14 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                 }
                 await work.RefuseCoveredAsync(now[0]);
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
-                going = await LetGoAsync(now);
+                removal = await BeginRemovalAsync(now);
             }
             // The hold is released first, because the removal would mistake its map entries for an activation.
-            await going.RemoveAsync();
+            await removal.RemoveAsync();
         }
         finally
         {
-            going?.End();
+            removal?.End();
         }
         work.Fenced(chain[0].Name);
     }
@@ -147,7 +147,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
     }
 
     /// <summary>Atomically commits the whole chain to removal. Called while the chain is held.</summary>
-    protected abstract Task<LettingGo> LetGoAsync(IReadOnlyList<VolumeInfo> chain);
+    protected abstract Task<PendingRemoval> BeginRemovalAsync(IReadOnlyList<VolumeInfo> chain);
 
     protected virtual Task<IReadOnlyList<MovedVolume>> DescribeAsync(IReadOnlyList<VolumeInfo> chain) => Task.FromResult<IReadOnlyList<MovedVolume>>([.. chain.Select(MovedVolume.Of)]);
 
@@ -159,7 +159,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
 
     /// <param name="RemoveAsync">Completes the removal after the hold is released.</param>
     /// <param name="End">Always called last, whether or not the removal succeeded.</param>
-    protected sealed record LettingGo(Func<Task> RemoveAsync, Action End);
+    protected sealed record PendingRemoval(Func<Task> RemoveAsync, Action End);
 
     sealed class Leaving(MoveSource source, IReadOnlyList<MovedVolume> volumes, IReadOnlyList<VolumeInfo> chain) : ILeavingChain
     {

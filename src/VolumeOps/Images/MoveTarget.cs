@@ -57,7 +57,7 @@ abstract class MoveTarget(ImageWork work)
     /// <summary>
     /// Deletes the copies of an unfinished attempt. The source must still have the originals, so the copies were never used.
     /// </summary>
-    public async Task TakeBackAsync(Guid from, IReadOnlyList<MovedVolume> chain)
+    public async Task RollBackAsync(Guid from, IReadOnlyList<MovedVolume> chain)
     {
         foreach (var volume in chain.Select(volume => work.Find(volume.Uuid)).OfType<VolumeInfo>())
         {

@@ -14,7 +14,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     readonly DiskSession<IRawDisk> session = new("an upload", idleLimit, clock);
     readonly Lock gate = new();
     readonly Coverage coverage = new(sizeBytes);
-    IProgress<double> told = new Progress<double>();
+    IProgress<double> reporter = new Progress<double>();
 
     public long SizeBytes => sizeBytes;
 
@@ -36,7 +36,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     /// </summary>
     public async Task RunAsync(IRawDisk target, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
-        told = progress;
+        reporter = progress;
         await session.RunAsync(target, mayWrite, stop);
         await target.FlushAsync(stop);
     }
@@ -87,7 +87,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
             lock (gate)
             {
                 coverage.Add(offsetBytes, lengthBytes);
-                told.Report((double)coverage.CoveredBytes / sizeBytes);
+                reporter.Report((double)coverage.CoveredBytes / sizeBytes);
             }
         });
     }

@@ -45,7 +45,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
                     "cannot be moved", slot => slot with { Legality = VolumeLegality.Illegal });
             }
             locked = target.Lock(leaving.Volumes.Select(volume => volume.Uuid));
-            await target.TakeBackAsync(source.Domain, leaving.Volumes);
+            await target.RollBackAsync(source.Domain, leaving.Volumes);
             await CopyAsync(leaving, progress, stop);
             (copied, departure) = (leaving.Volumes, leaving.Departure);
         }
@@ -58,7 +58,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             }
             catch (Exception why) when (copied is not null && why is Refusal or IOException && target.Holds())
             {
-                await AskOnceMoreAsync(copied!, why);
+                await ResolveRemovalAsync(copied!, why);
                 await RequireDepartureAsync(copied[0].Name, departure);
                 return true;
             }
@@ -66,7 +66,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
 
         try
         {
-            return await LeavesAsync() ? await target.SettleAsync([.. copied!.Select(volume => target.Find(volume.Uuid)!)]) : await GoOnAsync(reference);
+            return await LeavesAsync() ? await target.SettleAsync([.. copied!.Select(volume => target.Find(volume.Uuid)!)]) : await ResumeAsync(reference);
         }
         finally
         {
@@ -92,7 +92,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
                 return;
             }
             using var locked = target.Lock(lent.Volumes.Select(volume => volume.Uuid));
-            await target.TakeBackAsync(source.Domain, lent.Volumes);
+            await target.RollBackAsync(source.Domain, lent.Volumes);
             await CopyAsync(lent, progress, stop);
             replica = isTemplate ? await target.SettleAsync([target.Find(top.Uuid)!]) : target.Find(top.Uuid);
         });
@@ -109,7 +109,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
     }
 
     /// <summary>Handles a volume that is not in the source: either it never was, or an earlier attempt has already removed it.</summary>
-    async Task<VolumeInfo> GoOnAsync(string reference)
+    async Task<VolumeInfo> ResumeAsync(string reference)
     {
         if (Guid.TryParseExact(reference.Trim(), "D", out var uuid) && target.Find(uuid) is { IsUsable: true } there)
         {
@@ -154,14 +154,14 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
     /// Resolves a removal with an unknown outcome. Returns if the volume is gone from the source; if the source can hold it again, rolls
     /// back the copy and rethrows.
     /// </summary>
-    async Task AskOnceMoreAsync(IReadOnlyList<MovedVolume> copied, Exception why)
+    async Task ResolveRemovalAsync(IReadOnlyList<MovedVolume> copied, Exception why)
     {
         var stays = false;
         try
         {
             await source.DepartAsync(copied[0].Name, async _ =>
             {
-                await target.TakeBackAsync(source.Domain, copied);
+                await target.RollBackAsync(source.Domain, copied);
                 stays = true;
                 ExceptionDispatchInfo.Throw(why);
             });
@@ -192,7 +192,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         }
         catch when (target.Holds())
         {
-            await target.TakeBackAsync(source.Domain, leaving.Volumes);
+            await target.RollBackAsync(source.Domain, leaving.Volumes);
             throw;
         }
     }

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.SpmVolume;
 namespace OvirtSpm.VolumeOps.Live;
 
 /// <summary>G2: stores the commit decisions (verdicts) of live operations. Each host writes its own record, and the SPM reads it.</summary>
-sealed class DecisionStore(IControlArea ground)
+sealed class DecisionStore(IControlArea controlArea)
 {
     readonly SemaphoreSlim writing = new(1);
 
@@ -21,16 +21,16 @@ sealed class DecisionStore(IControlArea ground)
         try
         {
             var copies = await ReadAsync(host, mayBeLost);
-            var next = new VerdictRecord(ground.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
-            if (next.Operations.Count > VerdictRecord.MostOperations)
+            var next = new DecisionRecord(controlArea.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
+            if (next.Operations.Count > DecisionRecord.MostOperations)
             {
                 throw Refusal.Unavailable(
-                    $"{VerdictRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
+                    $"{DecisionRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
             }
-            var sector = new byte[ground.Layout.SectorSize];
+            var sector = new byte[controlArea.Layout.SectorSize];
             next.Format(sector);
-            await ground.Spm.WriteAsync(ground.Layout.VerdictOffsetBytes(host, copies.NextCopy), sector);
-            await ground.Spm.WriteAsync(ground.Layout.VerdictOffsetBytes(host, 1 - copies.NextCopy), sector);
+            await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, copies.NextCopy), sector);
+            await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, 1 - copies.NextCopy), sector);
         }
         finally
         {
@@ -38,21 +38,21 @@ sealed class DecisionStore(IControlArea ground)
         }
     }
 
-    async Task<RecordCopies<VerdictRecord>> ReadAsync(int host, bool mayBeLost = false)
+    async Task<RecordCopies<DecisionRecord>> ReadAsync(int host, bool mayBeLost = false)
     {
         var (first, second) = (await ReadCopyAsync(host, 0), await ReadCopyAsync(host, 1));
         return first.IsDamaged && second.IsDamaged && !mayBeLost
             ? throw Refusal.Damaged(
                 $"both copies of the commit decisions of host id {host} are damaged. " +
                 "Its node rewrites them at startup if no volume is waiting for a decision.")
-            : new RecordCopies<VerdictRecord>(first.Record, second.Record);
+            : new RecordCopies<DecisionRecord>(first.Record, second.Record);
     }
 
-    async Task<(VerdictRecord? Record, bool IsDamaged)> ReadCopyAsync(int host, int copy)
+    async Task<(DecisionRecord? Record, bool IsDamaged)> ReadCopyAsync(int host, int copy)
     {
-        var sector = new byte[ground.Layout.SectorSize];
-        await ground.Spm.ReadAsync(ground.Layout.VerdictOffsetBytes(host, copy), sector);
-        var error = VerdictRecord.TryParse(sector, ground.Superblock.Pool, host, out var record);
+        var sector = new byte[controlArea.Layout.SectorSize];
+        await controlArea.Spm.ReadAsync(controlArea.Layout.DecisionOffsetBytes(host, copy), sector);
+        var error = DecisionRecord.TryParse(sector, controlArea.Superblock.Pool, host, out var record);
         return (record, error is not (OvirtSpm.Formats.RecordError.None or OvirtSpm.Formats.RecordError.Empty));
     }
 }

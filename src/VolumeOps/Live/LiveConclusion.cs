@@ -16,7 +16,7 @@ namespace OvirtSpm.VolumeOps.Live;
 /// revert       the newer volumes are deleted                                 the volume is deleted
 /// </code>
 /// </remarks>
-sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore verdicts)
+sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore decisions)
 {
     public async Task EndAsync(ulong operation, LiveEnding how)
     {
@@ -57,13 +57,13 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         slot.AsSnapshot(overlay.Slot!.CreatedUnixSeconds) with { Description = SnapshotLabel.Describe(overlay.Slot, overlay.Mark!.Text), Role = VolumeRole.Internal });
 
     /// <summary>Marks a layer as spare, so that it is deleted. In a revert, this write to the former top is the commit decision.</summary>
-    public Task GiveUpAsync(VolumeInfo layer, LiveMark mark) =>
+    public Task MarkSpareAsync(VolumeInfo layer, LiveMark mark) =>
         work.WriteSlotAsync(layer, slot => (mark with { Kind = LiveKind.Spare, Text = "" }).On(slot with { Description = "", Legality = VolumeLegality.Illegal }));
 
     List<VolumeInfo> Marked(ulong operation) => [.. work.Volumes.Where(volume => volume.Mark is { Kind: not LiveKind.Unknown } mark && mark.Operation == operation)];
 
     async Task<bool> IsDecidedAsync(List<VolumeInfo> marked) => marked[0].Mark is { Host: > 0 } mark
-        ? await verdicts.HasAsync(mark.Host, mark.Operation)
+        ? await decisions.HasAsync(mark.Host, mark.Operation)
         : marked.Exists(volume => volume.Mark!.Kind is LiveKind.Spare or LiveKind.Pull
             || work.Find(volume.Parent)?.Slot?.Description == SnapshotLabel.Describe(volume.Slot!, volume.Mark.Text));
 
@@ -79,14 +79,14 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
             case (LiveKind.Revert, true):
                 foreach (var layer in work.Chain(work.Find(volume.Mark.Text)).TakeWhile(layer => layer.Uuid != volume.Parent))
                 {
-                    await GiveUpAsync(layer, volume.Mark);
+                    await MarkSpareAsync(layer, volume.Mark);
                 }
                 return KeepAsync;
             case (LiveKind.Commit, true):
                 await CommitAsync(volume, how);
                 return () => RemoveCommittedAsync(volume);
             case (LiveKind.Commit, false):
-                await TakeBackCommitAsync(volume, how);
+                await RollBackCommitAsync(volume, how);
                 return KeepAsync;
             case (LiveKind.Pull, true):
                 await PullAsync(volume, how);
@@ -104,7 +104,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
             case (LiveKind.Arrival, true) or (LiveKind.Departure, false):
                 return KeepAsync;
             case (LiveKind.Arrival or LiveKind.Departure, _) when volume.Mark.Text == LiveMark.WithSnapshots:
-                await GiveUpSnapshotsAsync(volume);
+                await MarkSnapshotsSpareAsync(volume);
                 return () => DeleteAsync(volume);
             case (LiveKind.Spare, _):
                 return () => Task.CompletedTask;
@@ -117,7 +117,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
     /// Marks the snapshots as spare, down to the first that is shared or active. It writes from the base up, so that a retry finds the
     /// rest.
     /// </summary>
-    async Task GiveUpSnapshotsAsync(VolumeInfo top)
+    async Task MarkSnapshotsSpareAsync(VolumeInfo top)
     {
         Stack<VolumeInfo> unused = [];
         foreach (var layer in SnapshotList.WithoutTemplate(work.Chain(top)).Skip(1).Where(layer => layer.Mark is null))
@@ -131,7 +131,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         using var locked = work.Locks.Take(unused.Select(layer => layer.Uuid));
         foreach (var layer in unused)
         {
-            await GiveUpAsync(layer, top.Mark!);
+            await MarkSpareAsync(layer, top.Mark!);
         }
     }
 
@@ -157,14 +157,14 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         // Match the tag as well: it is written after the slot, so an interrupted attempt may have left it stale.
         foreach (var child in work.Volumes.Where(child => child.Parent == upper.Uuid || child.Tags.Parent == upper.Uuid))
         {
-            await work.NameParentAsync(child, upper.Parent);
+            await work.SetParentAsync(child, upper.Parent);
         }
         // ILLEGAL keeps out programs that ignore marks.
         await work.WriteSlotAsync(upper, slot => slot with { Legality = VolumeLegality.Illegal });
         await DeleteAsync(upper);
     }
 
-    async Task TakeBackCommitAsync(VolumeInfo upper, LiveEnding how)
+    async Task RollBackCommitAsync(VolumeInfo upper, LiveEnding how)
     {
         foreach (var child in work.ChildrenOf(upper))
         {
@@ -186,7 +186,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
     {
         var parent = $"{upper.Parent}" == upper.Mark!.Text ? work.Find(upper.Mark.Text).Parent : upper.Parent;
         await NameInHeaderAsync(upper, parent, how);
-        await work.NameParentAsync(upper, parent);
+        await work.SetParentAsync(upper, parent);
     }
 
     /// <summary>Deletes the snapshot that was pulled, unless it is a template, has other children, or is still active.</summary>
@@ -195,8 +195,8 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         if (Guid.TryParse(upper.Mark!.Text, out var uuid) && work.Find(uuid) is { Slot: { Role: not VolumeRole.Shared } slot } lower && work.ChildrenOf(lower).Count == 0)
         {
             using var locked = work.Locks.Take([uuid]);
-            var goes = (slot.IsSnapshot() || lower.Tags.PartOf is not null) && (await work.UsersAsync(lower)).Count == 0;
-            await (goes ? DeleteAsync(lower) : new ImageLabels(work).ChildLeftAsync(uuid));
+            var isObsolete = (slot.IsSnapshot() || lower.Tags.PartOf is not null) && (await work.UsersAsync(lower)).Count == 0;
+            await (isObsolete ? DeleteAsync(lower) : new ImageLabels(work).ChildLeftAsync(uuid));
         }
     }
 
@@ -222,7 +222,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
 
     /// <summary>Sets the backing file name if QEMU has died, and so may not have set it. A running QEMU does that itself.</summary>
     Task NameInHeaderAsync(VolumeInfo volume, Guid parent, LiveEnding how) => how != LiveEnding.Abandoned ? Task.CompletedTask
-        : imager.Content.NameParentAsync(work.Layer(volume), parent == Guid.Empty ? null : work.Layer(work.Find($"{parent}")), work.MayWrite, CancellationToken.None);
+        : imager.Content.SetBackingAsync(work.Layer(volume), parent == Guid.Empty ? null : work.Layer(work.Find($"{parent}")), work.MayWrite, CancellationToken.None);
 
     async Task DeleteAsync(VolumeInfo volume)
     {

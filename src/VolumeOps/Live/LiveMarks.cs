@@ -39,7 +39,7 @@ static class LiveMarks
     /// The check for a deletion. An unused marked volume may be deleted, which is the way out of an operation that cannot finish.
     /// </summary>
     /// <exception cref="Refusal">The volume is marked, and a guest may still be using its disk.</exception>
-    public static async Task RefuseInWorkAsync(ImageWork work, VolumeInfo volume)
+    public static async Task RefuseIfInUseAsync(ImageWork work, VolumeInfo volume)
     {
         foreach (var other in volume.Mark is null ? [] : Involved(volume, work.Volumes))
         {

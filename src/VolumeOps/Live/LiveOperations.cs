@@ -9,7 +9,7 @@ namespace OvirtSpm.VolumeOps.Live;
 /// </summary>
 sealed class LiveOperations
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(3);
 
     readonly SemaphoreSlim stepping = new(1);
     readonly ImageWork work;
@@ -26,12 +26,12 @@ sealed class LiveOperations
     readonly HashSet<ulong> fresh = [];
     volatile TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea ground, IChoice choice,
+    public LiveOperations(ImageWork work, CreateMarked create, IVolumeImager imager, IControlArea controlArea, IChoice choice,
         TimeProvider clock, ILogger log, MoveTarget arrivals)
     {
         (this.work, this.choice, this.clock, this.log, this.imager) = (work, choice, clock, log, imager);
         marking = new LiveMarking(work, create, arrivals);
-        conclusion = new LiveConclusion(work, imager, new DecisionStore(ground));
+        conclusion = new LiveConclusion(work, imager, new DecisionStore(controlArea));
         drift = new ImageDrift(work, imager);
     }
 
@@ -43,7 +43,7 @@ sealed class LiveOperations
         {
             throw Refusal.Invalid("'task' is not the id of a guest task.");
         }
-        await AloneAsync(() =>
+        await SerializedAsync(() =>
         {
             if (step is not LiveStep.End end)
             {
@@ -56,9 +56,9 @@ sealed class LiveOperations
         return new LiveStepReply(step.Task);
     }
 
-    public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.Freeze asked) => WholeAsync(operation => Stopped.TakeAsync(asked, operation));
+    public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.CreateSnapshot asked) => RunOfflineAsync(operation => Stopped.TakeAsync(asked, operation));
 
-    public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => WholeAsync(operation => Stopped.RevertAsync(asked, operation));
+    public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => RunOfflineAsync(operation => Stopped.RevertAsync(asked, operation));
 
     /// <remarks>Other steps do not wait for the copy.</remarks>
     public async Task<VolumeInfo> PullAsync(VolumeChange.Pull asked, IProgress<double>? progress)
@@ -71,7 +71,7 @@ sealed class LiveOperations
         finally
         {
             // No QEMU has updated the header, so conclude as Abandoned, which writes it.
-            await AloneAsync(() => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
+            await SerializedAsync(() => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
         }
         return work.Find($"{top}");
     }
@@ -91,7 +91,7 @@ sealed class LiveOperations
             {
                 await begun.Task;
             }
-            await Pause.ForAsync(LookInterval, clock, stop);
+            await Pause.ForAsync(PollInterval, clock, stop);
             // An operation must be idle in two successive polls, because a host activates a new volume only after its creation.
             idle = stop.IsCancellationRequested ? [] : await EndIdleAsync(idle);
         }
@@ -119,7 +119,7 @@ sealed class LiveOperations
                 idle.Add(operation);
                 if (due.Contains(operation))
                 {
-                    await AloneAsync(() => fresh.Remove(operation) ? Task.CompletedTask : EndAbandonedAsync(operation));
+                    await SerializedAsync(() => fresh.Remove(operation) ? Task.CompletedTask : EndAbandonedAsync(operation));
                 }
             }
             catch (Exception later)
@@ -145,7 +145,7 @@ sealed class LiveOperations
             throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {used.Name}' shows which one.");
         }
         await conclusion.EndAsync(operation, LiveEnding.Abandoned);
-        log.Say($"operation {operation:x16} was interrupted and has been resolved according to its commit decision");
+        log.Info($"operation {operation:x16} was interrupted and has been resolved according to its commit decision");
     }
 
     async Task<VolumeInfo?> FindUsedAsync(ulong operation)
@@ -160,10 +160,10 @@ sealed class LiveOperations
         return null;
     }
 
-    async Task<VolumeInfo> WholeAsync(Func<ulong, Task<Guid>> begin)
+    async Task<VolumeInfo> RunOfflineAsync(Func<ulong, Task<Guid>> begin)
     {
         var (operation, top) = (NewOperation(), Guid.Empty);
-        await AloneAsync(async () =>
+        await SerializedAsync(async () =>
         {
             try
             {
@@ -177,7 +177,7 @@ sealed class LiveOperations
         return work.Find($"{top}");
     }
 
-    async Task AloneAsync(Func<Task> step)
+    async Task SerializedAsync(Func<Task> step)
     {
         await stepping.WaitAsync();
         try

@@ -7,7 +7,7 @@ sealed class StoppedSnapshots(
     ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IVolumeImager imager, IChoice choice)
 {
     /// <returns>The new top of the first disk.</returns>
-    public async Task<Guid> TakeAsync(VolumeChange.Freeze asked, ulong operation)
+    public async Task<Guid> TakeAsync(VolumeChange.CreateSnapshot asked, ulong operation)
     {
         var mark = new LiveMark(LiveKind.Overlay, 0, operation, SnapshotList.Checked(asked.Snapshot, "snapshot"));
         var disks = (asked.With ?? []).Prepend(asked.Volume).Select(name => work.Find(name ?? "")).ToList();
@@ -62,7 +62,7 @@ sealed class StoppedSnapshots(
         await using var hold = await work.HoldAsync(newer);
         await drift.FollowAsync(work.Find(snapshot.Name));
         var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, RandomIdentity.Guid(choice), 0), disk, mark);
-        await conclusion.GiveUpAsync(disk, mark);
+        await conclusion.MarkSpareAsync(disk, mark);
         return top.Uuid;
     }
 

@@ -20,19 +20,19 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
     /// <summary>Runs until the term ends.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        var look = Signal();
-        journal.Abandoned = () => Volatile.Read(ref look).TrySetResult();
-        using var ending = stop.Register(() => Volatile.Read(ref look).TrySetResult());
+        var wakeUp = Signal();
+        journal.Abandoned = () => Volatile.Read(ref wakeUp).TrySetResult();
+        using var ending = stop.Register(() => Volatile.Read(ref wakeUp).TrySetResult());
         var underWay = new List<Task>();
         while (!stop.IsCancellationRequested && fence.ClosedBecause is null)
         {
             // Reset the signal before the scan, so that an operation that is abandoned during it triggers another round.
-            Volatile.Write(ref look, Signal());
+            Volatile.Write(ref wakeUp, Signal());
             underWay.RemoveAll(task => task.IsCompleted);
             underWay.AddRange(Begin(stop));
             if (journal.Open.IsEmpty && !stop.IsCancellationRequested)
             {
-                await look.Task;
+                await wakeUp.Task;
             }
             else
             {
@@ -58,14 +58,14 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
 
     /// <summary>Starts the attempts concurrently, because one of them may copy for hours.</summary>
     List<Task> Begin(CancellationToken stop) =>
-        [.. journal.Open.Where(operation => !stop.IsCancellationRequested && journal.TryAttend(operation)).Select(TryAsync)];
+        [.. journal.Open.Where(operation => !stop.IsCancellationRequested && journal.TryClaim(operation)).Select(TryAsync)];
 
     async Task TryAsync(JournalRecord.Begun operation)
     {
         try
         {
             var outcome = await rules[operation.Kind].EndAsync(operation);
-            log.Say($"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "rolled back")}");
+            log.Info($"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "rolled back")}");
             waitsFor.TryRemove(operation.Operation, out _);
         }
         catch (Exception later)

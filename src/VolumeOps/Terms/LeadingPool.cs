@@ -113,7 +113,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         handlers = handlers
             .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateOnceAsync(asked, null, progress, stop))
             .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
-            .On(async (VolumeChange.Freeze asked) => Describe(await Claims.RunAsync(() => live.TakeSnapshotAsync(asked))))
+            .On(async (VolumeChange.CreateSnapshot asked) => Describe(await Claims.RunAsync(() => live.TakeSnapshotAsync(asked))))
             .On(async (VolumeChange.Revert asked) => Describe(await Claims.RunAsync(() => live.RevertAsync(asked))))
             .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) =>
                 Describe(await Claims.RunAsync(() => live.PullAsync(asked, progress))))
@@ -192,9 +192,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
         async Task<VolumeReply> ChangeAsync(RequestId? id)
         {
-            var changed = await (change is VolumeChange.Describe or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
+            var changed = await (change is VolumeChange.Rename or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
                 .RunAsync(() => parts.Images.ChangeAsync(change, id, CancellationToken.None, progress));
-            return change is VolumeChange.Describe ? Introduce(changed) : Describe(changed);
+            return change is VolumeChange.Rename ? Introduce(changed) : Describe(changed);
         }
     }
 

@@ -122,7 +122,7 @@ public sealed class GuestServiceTests
             // With a monitor that answers, the wait for its first reply must not time out.
             transport is null ? TimeProvider.System : new ManualClock(), new MonitorInstruments(new Meter("test")), log ?? host.Log)
         {
-            Roll = roll,
+            Store = roll,
         };
     }
 

@@ -12,7 +12,7 @@ public class MapPlanTests
     [Fact]
     public void Nothing_there_is_made_and_what_is_right_is_kept_whoever_made_it()
     {
-        Assert.IsType<MapPlan.Make>(Plan(null));
+        Assert.IsType<MapPlan.Create>(Plan(null));
         Assert.IsType<MapPlan.Keep>(Plan(right));
         Assert.IsType<MapPlan.Keep>(Plan(right with { OpenCount = 3 }));
         // LVM has one line for each of its segments.
@@ -22,22 +22,22 @@ public class MapPlanTests
     [Fact]
     public void What_a_crash_left_is_mended()
     {
-        Assert.IsType<MapPlan.Mend>(Plan(right with { HasLive = false, Live = [] }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { HasLive = false, Live = [], HasInactive = true }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { HasInactive = true, OpenCount = 1 }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { IsSuspended = true, OpenCount = 1 }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { Live = [wanted[0]], OpenCount = 1 }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { HasLive = false, Live = [] }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { HasLive = false, Live = [], HasInactive = true }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { HasInactive = true, OpenCount = 1 }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { IsSuspended = true, OpenCount = 1 }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { Live = [wanted[0]], OpenCount = 1 }));
     }
 
     [Fact]
     public void Below_an_opener_bytes_stay_where_they_are()
     {
         Assert.IsType<MapPlan.Refuse>(Plan(right with { Live = elsewhere, OpenCount = 1 }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { Live = elsewhere }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { Live = elsewhere }));
         Assert.IsType<MapPlan.Refuse>(Plan(right with { Live = [.. wanted, new(150, 1, "linear", "8:0 0")], OpenCount = 1 }));
         Assert.IsType<MapPlan.Refuse>(Plan(right with { Live = MapTable.Error(wanted), OpenCount = 1 }));
         Assert.IsType<MapPlan.Refuse>(Plan(right with { ReadOnly = true, OpenCount = 1 }));
-        Assert.IsType<MapPlan.Mend>(Plan(right with { ReadOnly = true }));
+        Assert.IsType<MapPlan.Reload>(Plan(right with { ReadOnly = true }));
         Assert.IsType<MapPlan.Refuse>(Plan(right with { Name = "renamed" }));
     }
 

@@ -13,7 +13,7 @@ public sealed class StorageProbeTests
     public async Task A_volume_that_is_active_here_and_answers_is_whole()
     {
         var (host, volume) = await ActiveAsync();
-        Assert.IsType<StorageVerdict.Whole>(await ProbeAsync(host, volume));
+        Assert.IsType<StorageHealth.Healthy>(await ProbeAsync(host, volume));
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class StorageProbeTests
         host.Lun.BeforeRead = _ => throw new IOException("all paths are gone");
         Assert.Equal("all paths are gone", await WhyAsync(host, volume));
         host.Lun.BeforeRead = null;
-        Assert.IsType<StorageVerdict.Whole>(await ProbeAsync(host, volume));
+        Assert.IsType<StorageHealth.Healthy>(await ProbeAsync(host, volume));
     }
 
     /// The leases and maps may be on another path, or another array, than the volume's extents.
@@ -100,7 +100,7 @@ public sealed class StorageProbeTests
         Assert.Contains("not marked as active for writing", await WhyAsync(host, volume), StringComparison.Ordinal);
         Assert.Contains("no longer active on this host", await WhyAsync(host, Guid.NewGuid()), StringComparison.Ordinal);
         var elsewhere = await host.Probe.ProbeAsync(new VolumeKey(Guid.NewGuid(), volume), CancellationToken.None);
-        Assert.IsType<StorageVerdict.Broken>(elsewhere);
+        Assert.IsType<StorageHealth.Broken>(elsewhere);
     }
 
     /// R11: the one who asked had gone when the storage answered, and the next one asks when the volume is somebody else's.
@@ -110,7 +110,7 @@ public sealed class StorageProbeTests
         var (host, volume) = await ActiveAsync();
         var reads = 0;
         host.Lun.BeforeRead = _ => Interlocked.Increment(ref reads);
-        Assert.IsType<StorageVerdict.Whole>(await ProbeAsync(host, volume));
+        Assert.IsType<StorageHealth.Healthy>(await ProbeAsync(host, volume));
         var (all, answers) = (2 * reads, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         host.Lun.Reads = answers.Task;
         using var impatient = new CancellationTokenSource();
@@ -139,9 +139,9 @@ public sealed class StorageProbeTests
         Assert.False(second.IsCompleted);
         Assert.Equal(1, reads);
         answers.SetResult();
-        Assert.IsType<StorageVerdict.Whole>(await second);
+        Assert.IsType<StorageHealth.Healthy>(await second);
         // The next asks anew.
-        Assert.IsType<StorageVerdict.Whole>(await ProbeAsync(host, volume));
+        Assert.IsType<StorageHealth.Healthy>(await ProbeAsync(host, volume));
         Assert.True(reads > 2, $"{reads} reads");
     }
 
@@ -154,7 +154,7 @@ public sealed class StorageProbeTests
         return (host, volume);
     }
 
-    static async Task<StorageVerdict> ProbeAsync(TestHost host, Guid volume) => await host.Probe.ProbeAsync(new VolumeKey(host.Domain.Uuid, volume), CancellationToken.None);
+    static async Task<StorageHealth> ProbeAsync(TestHost host, Guid volume) => await host.Probe.ProbeAsync(new VolumeKey(host.Domain.Uuid, volume), CancellationToken.None);
 
-    static async Task<string> WhyAsync(TestHost host, Guid volume) => Assert.IsType<StorageVerdict.Broken>(await ProbeAsync(host, volume)).Reason;
+    static async Task<string> WhyAsync(TestHost host, Guid volume) => Assert.IsType<StorageHealth.Broken>(await ProbeAsync(host, volume)).Reason;
 }

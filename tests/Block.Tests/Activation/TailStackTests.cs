@@ -328,12 +328,12 @@ public class TailStackTests
         stack.Drop();
         stack = restarts ? TailStack.Restore(kernel, volume, 2 * Extent * 512, Size * 512, Extent * 512)! : stack;
         Grow(stack, 3 * Extent);
-        stack.Turn(readOnly: true, Size * 512);
+        stack.SetAccess(readOnly: true, Size * 512);
         Assert.Equal((null, holdsReads ? null : "8:0 1006", null), (write.Result, read.Result, beyond.Result));
         Assert.Equal((true, holdsReads, true), (stack.IsStandby, stack.HoldsReads, TailStack.WasStandby(kernel, volume)));
         Assert.Equal(Size, kernel.Find(guest)!.Live.Sum(target => target.LengthSectors));
 
-        stack.Turn(readOnly: false, Size * 512);
+        stack.SetAccess(readOnly: false, Size * 512);
         // The last extent is no reserve now: the other host's guest may have written it.
         Assert.Equal(("8:0 1005", "8:0 1006", "8:0 1380"), (write.Result, read.Result, beyond.Result));
         Reshape(stack);
@@ -346,7 +346,7 @@ public class TailStackTests
     {
         kernel.Create(volume.Name, volume.Uuid);
         GrowOwn(sectors);
-        var stack = TailStack.Make(kernel, volume, sectors * 512, (written ?? sectors) * 512, Size * 512, Extent * 512);
+        var stack = TailStack.Create(kernel, volume, sectors * 512, (written ?? sectors) * 512, Size * 512, Extent * 512);
         kernel.Set(kernel.Find(guest)! with { OpenCount = 1 });
         return stack;
     }

@@ -83,11 +83,11 @@ public class TailedActivationTests
     public async Task A_top_that_was_a_snapshot_for_a_while_holds_writes_again_up_to_its_new_size()
     {
         var (host, active) = await ActiveAsync();
-        await host.Activator.Modes.TurnAsync(active.Volume, readOnly: true, alone: false);
+        await host.Activator.Modes.SetAccessAsync(active.Volume, readOnly: true, alone: false);
         Assert.Equal((2, true, SlotUse.ReadOnly), (kernel.Count, kernel.Find(Guest)!.ReadOnly, (await host.Maps.ReadOwnAsync()).UseOf(active.Slot)));
 
-        await host.Activator.Modes.TurnAsync(active.Volume, readOnly: false, alone: true);
-        await active.Export.TurnAsync(readOnly: false, 32 * Extent);
+        await host.Activator.Modes.SetAccessAsync(active.Volume, readOnly: false, alone: true);
+        await active.Export.SetAccessAsync(readOnly: false, 32 * Extent);
         Assert.Equal((4, false, 32 * Sectors), (kernel.Count, kernel.Find(Guest)!.ReadOnly, kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors)));
         var write = Write(Sectors + 5);
         await PassUntilAsync(host, () => write.Result is not null);
@@ -317,7 +317,7 @@ public class TailedActivationTests
     public async Task R45_an_open_map_of_an_earlier_release_is_enlarged(bool hasStoppedCleanly)
     {
         var (host, active) = await ActiveAsync();
-        await active.Export.TurnAsync(readOnly: false, active.NominalBytes);
+        await active.Export.SetAccessAsync(readOnly: false, active.NominalBytes);
         await (hasStoppedCleanly ? host.Activator.Shutdown.CloseAsync() : Task.CompletedTask);
 
         var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);

@@ -120,7 +120,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     {
         public string SocketPath => path;
 
-        public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => Task.FromResult<IReadOnlyList<string>>([.. host.Programs]);
+        public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([.. host.Programs]);
 
         public ValueTask DisposeAsync()
         {

@@ -33,7 +33,7 @@ public sealed class MetadataPollTests
         var read = await reader.ReadMetadataAsync();
         var term = await TestDomain.LeadAsync(lun.Copy());
         await term.CreateAsync();
-        reader.Seen.Saw(term.Term.Worker.Current);
+        reader.Seen.Observe(term.Term.Worker.Current);
 
         var stale = await reader.ReadMetadataAsync();
         Assert.NotSame(read, stale);

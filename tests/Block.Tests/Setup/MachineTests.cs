@@ -41,7 +41,7 @@ public sealed class MachineTests : IDisposable
             file.Position = written ?? 0;
             file.WriteByte((byte)(written is null ? 0 : 1));
         }
-        Assert.Equal(holds, (await LunCandidates.LookAsync(path)).Holds);
+        Assert.Equal(holds, (await LunCandidates.InspectAsync(path)).Holds);
     }
 
     [Fact]

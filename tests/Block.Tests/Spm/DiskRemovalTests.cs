@@ -15,7 +15,7 @@ public sealed class DiskRemovalTests
     {
         var (pool, _, imager) = await TestPool.LeadAsync();
         var template = await CreateAsync(pool);
-        await pool.AskAsync(new VolumeChange.Share { Volume = template.Volume });
+        await pool.AskAsync(new VolumeChange.MakeTemplate { Volume = template.Volume });
         var chain = await ChainAsync(pool, template);
         var (bytes, progress) = (chain.Sum(volume => volume.AllocatedBytes), new List<double>());
 

@@ -22,7 +22,7 @@ public sealed class DomainRulesTests
         var (pool, _, _) = await TestPool.LeadAsync();
         await pool.AskAsync(New("disk"));
         await pool.AskAsync(New("template"));
-        await pool.AskAsync(new VolumeChange.Share { Volume = "template" });
+        await pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "template" });
         await pool.AskAsync(new SpaceRequest(State: "closed"));
 
         Assert.Equal("closed", (await pool.AskAsync(new GetDomainRequest())).Space.State);
@@ -30,8 +30,8 @@ public sealed class DomainRulesTests
         await RefusedAsync("is closed", pool.AskAsync(New("clone") with { Parent = "template" }));
         await RefusedAsync("is closed", pool.AskAsync(New("copy") with { Source = "disk" }));
         await pool.AskAsync(new ExtendVolumeRequest(Gib, null, null, null) { Volume = "disk" });
-        await pool.AskAsync(new VolumeChange.Freeze("monday") { Volume = "disk" });
-        await pool.AskAsync(new VolumeChange.Squash("monday") { Volume = "disk" });
+        await pool.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "disk" });
+        await pool.AskAsync(new VolumeChange.DeleteSnapshot("monday") { Volume = "disk" });
         await pool.AskAsync(new SpaceRequest(State: "active"));
         await pool.AskAsync(New("new"));
     }
@@ -93,7 +93,7 @@ public sealed class DomainRulesTests
     {
         var (pool, term, _) = await TestPool.LeadAsync();
         var template = await pool.AskAsync(New("template", 1 << 20));
-        await pool.AskAsync(new VolumeChange.Share { Volume = "template" });
+        await pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "template" });
         foreach (var name in new[] { "a", "b", "c" })
         {
             await pool.AskAsync(New(name, 0) with { Parent = "template" });
@@ -101,7 +101,7 @@ public sealed class DomainRulesTests
 
         Assert.Equal(["template", "b"], (await LunReader.ViewAsync(term.Domain, "b")).Volumes.Select(volume => volume.Alias));
         Assert.Single((await LunReader.ViewAsync(term.Domain, template.Volume)).Volumes);
-        await pool.AskAsync(new VolumeChange.Describe("b") { Volume = "c" });
+        await pool.AskAsync(new VolumeChange.Rename("b") { Volume = "c" });
         Assert.Equal(2, (await LunReader.ViewAsync(term.Domain, "b")).Called("b").Count());
     }
 }

@@ -12,8 +12,8 @@ public sealed class NamesakeTests
         var (first, second) = (await pool.AskAsync(Named("db")), await pool.AskAsync(Named("db")));
         Assert.Null(first.Namesakes);
         Assert.Equal([first.Volume], second.Namesakes!);
-        Assert.Null((await pool.AskAsync(new VolumeChange.Describe("shop") { Volume = second.Volume })).Namesakes);
-        Assert.Equal([first.Volume], (await pool.AskAsync(new VolumeChange.Describe("db") { Volume = second.Volume })).Namesakes!);
+        Assert.Null((await pool.AskAsync(new VolumeChange.Rename("shop") { Volume = second.Volume })).Namesakes);
+        Assert.Equal([first.Volume], (await pool.AskAsync(new VolumeChange.Rename("db") { Volume = second.Volume })).Namesakes!);
         Assert.Null((await pool.AskAsync(new GetVolumeRequest(second.Volume))).Namesakes);
     }
 

@@ -268,11 +268,11 @@ public sealed class SeveralDevicesTests
         Assert.True(another.TryLock(4096, 512));
         finder.Devices.Add(second);
         clock.Pass(TimeSpan.FromSeconds(6));
-        await domain.LookForDevicesAsync();
+        await domain.DiscoverDevicesAsync();
         Assert.Contains("are still in flight", Assert.Single(domain.Devices.Missing()), StringComparison.Ordinal);
         former.Unlock(4096, 512);
         clock.Pass(TimeSpan.FromSeconds(6));
-        await domain.LookForDevicesAsync();
+        await domain.DiscoverDevicesAsync();
         Assert.Empty(domain.Devices.Missing());
         Assert.False(second.OpenAgain().TryLock(4096, 512));
     }
@@ -318,7 +318,7 @@ public sealed class SeveralDevicesTests
 
         finder.Devices.Add(second);
         clock.Pass(TimeSpan.FromSeconds(6));
-        await domain.LookForDevicesAsync();
+        await domain.DiscoverDevicesAsync();
         await maps.ClearLeftBehindAsync(2);
         Assert.Empty((await maps.ReadOwnAsync()).Active());
     }

@@ -146,7 +146,7 @@ public sealed class SpaceRulesTests
     {
         var (term, log) = (await TestDomain.LeadAsync(await TestDomain.LunAsync()), new ListLogger());
         var monitor = new SpaceMonitor(new ManualClock(), log);
-        void See() => monitor.Saw(SpaceRules.Of(term.Term.Volumes.Group, term.Domain.Devices));
+        void See() => monitor.Observe(SpaceRules.Of(term.Term.Volumes.Group, term.Domain.Devices));
         string? Warning() => SpaceMonitor.Warning(SpaceRules.Of(term.Term.Volumes.View()), monitor.Watch);
         See();
         Assert.Null(Warning());

@@ -157,13 +157,13 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
 
     public void RemoveWhenClosed(string uuid) => Change("remove later");
 
-    public string MakeNode(MapState map) => $"/dev/mapper/{map.Name}";
+    public string EnsureNode(MapState map) => $"/dev/mapper/{map.Name}";
 
     public void RemoveNode(string name)
     {
     }
 
-    public string MakeNodes(MapState map, string group, string volume) => $"/dev/{group}/{volume}";
+    public string EnsureNodes(MapState map, string group, string volume) => $"/dev/{group}/{volume}";
 
     public void RemoveNodes(string name, string group, string volume) => Calls.Add("nodes gone");
 

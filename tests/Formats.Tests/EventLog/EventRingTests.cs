@@ -50,7 +50,7 @@ public class EventRingTests
             select (End: blocks * size, Bytes: bytes * size),
             drawn =>
             {
-                var late = (At: EventRing.Behind(drawn.End, drawn.Bytes), drawn.Bytes);
+                var late = (At: EventRing.OffsetAfter(drawn.End, drawn.Bytes), drawn.Bytes);
                 var writes = Enumerable.Range(8, 4).Select(epoch => (At: EventRing.BeginOf((ulong)epoch, drawn.End), Bytes: EventRing.LargestBlockBytes)).Append(late).OrderBy(write => write.At).ToList();
                 Assert.All(writes, write => Assert.Equal(write.At / EventRing.SegmentBytes, (write.At + write.Bytes - 1) / EventRing.SegmentBytes));
                 Assert.All(writes.Zip(writes.Skip(1)), pair => Assert.True(pair.First.At + pair.First.Bytes <= pair.Second.At));
@@ -149,7 +149,7 @@ public class EventRingTests
                 disk.Write(drawn.more == 1 ? writer : disk.Begin(epoch + 3), EventDisk.Entry(++number, new string('a', 5000)));
                 Assert.True(HasNews());
 
-                bool HasNews() => EventRing.NewsBehind(known.EndBytes).Any(place => disk.Find(place.OffsetBytes, place.LengthBytes).Any(block => block.Number > known.Last));
+                bool HasNews() => EventRing.NextBlockRanges(known.EndBytes).Any(place => disk.Find(place.OffsetBytes, place.LengthBytes).Any(block => block.Number > known.Last));
             },
             cases: 60);
 

@@ -30,7 +30,7 @@ public class JournalRecordTests
         select (JournalRecord)new JournalRecord.Begun(operation, kind, request, volume, before, after),
         from operation in Forall.Number from outcome in Outcome select (JournalRecord)new JournalRecord.Ended(operation, outcome),
         from id in Request from kind in Kind from volume in Forall.Uuid from outcome in Outcome select (JournalRecord)new JournalRecord.Answered(id, kind, volume, outcome),
-        from id in Request select (JournalRecord)new JournalRecord.Forgotten(id.Host, id.Life, id.Counter),
+        from id in Request select (JournalRecord)new JournalRecord.Forgotten(id.Host, id.Instance, id.Counter),
         from name in Name
         from lv in Name
         from before in Count

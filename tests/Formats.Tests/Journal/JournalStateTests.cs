@@ -14,7 +14,7 @@ public class JournalStateTests
     public void Of_one_asker_the_last_answers_are_kept_and_all_below_them_are_known_to_be_forgotten()
     {
         var state = new JournalState();
-        for (var n = 1ul; n <= JournalState.AnswersPerAsker + 10; n++)
+        for (var n = 1ul; n <= JournalState.AnswersPerClient + 10; n++)
         {
             state.Apply(Answer(1, Life, n));
         }
@@ -38,7 +38,7 @@ public class JournalStateTests
 
         var records = state.ToRecords();
         Assert.InRange(state.KeptCount, JournalState.Answers - 1, JournalState.Answers);
-        Assert.InRange(records.Length, JournalState.Answers, JournalState.Answers + (2 * JournalState.Askers));
+        Assert.InRange(records.Length, JournalState.Answers, JournalState.Answers + (2 * JournalState.MaxClients));
         var again = new JournalState();
         foreach (var record in records)
         {

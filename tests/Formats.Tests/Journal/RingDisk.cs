@@ -21,7 +21,7 @@ internal sealed class RingDisk(int sectorSize, int segments = 8)
         [.. Enumerable.Range(0, segments).Select(index =>
         {
             var error = SegmentHeader.TryParse(Bytes.AsSpan((int)Geometry.OffsetOf(index), sectorSize), Pool, index, out var header);
-            return new SegmentGlance(index, header, error);
+            return new SegmentSummary(index, header, error);
         })],
         index => ValueTask.FromResult<ReadOnlyMemory<byte>>(Bytes.AsMemory((int)Geometry.OffsetOf(index), JournalGeometry.SegmentBytes)),
         block => Text.CompareTo((block.Position.Epoch, block.Commit!.Value.Seqno)) >= 0).Result;

@@ -100,7 +100,7 @@ public sealed class GuestPauseTests : IDisposable
         await using var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 4 * MiB);
         await FailsAsync(disk, run);
         Assert.Equal("io-error", (await qemu.ExecuteAsync("query-status")).GetProperty("status").GetString());
-        await run.UntilAsync(state => state is { StandsOnError: true } && state.Detail.Contains("the disk fails"), "standing, with the reason");
+        await run.UntilAsync(state => state is { IsPausedOnError: true } && state.Detail.Contains("the disk fails"), "standing, with the reason");
 
         disk.Fails = false;
         await GuestIsDoneAsync(run);
@@ -117,10 +117,10 @@ public sealed class GuestPauseTests : IDisposable
         await FailsAsync(disk, run);
         disk.Fails = false;
         // Two looks of the watch since the storage is back.
-        run.Watch.LookNow();
+        run.Watch.PollNow();
         await run.UntilAsync(state => state.Detail.Contains("its policy leaves it paused"), "left paused");
-        run.Watch.LookNow();
-        await run.UntilAsync(state => state is { StandsOnError: true, RunStatus: "io-error" }, "still standing");
+        run.Watch.PollNow();
+        await run.UntilAsync(state => state is { IsPausedOnError: true, RunStatus: "io-error" }, "still standing");
         Assert.Equal("io-error", (await qemu.ExecuteAsync("query-status")).GetProperty("status").GetString());
 
         await qemu.ExecuteAsync("cont");
@@ -143,7 +143,7 @@ public sealed class GuestPauseTests : IDisposable
     /// In the midst of the guest's writes.
     private async Task FailsAsync(QemuNbdDisk disk, QemuWatchRun run)
     {
-        await run.UntilAsync(state => state is { StandsOnError: true, RunStatus: "io-error", Disks: [{ Failed: true, PausedForSpace: false }] }, "standing on an error");
+        await run.UntilAsync(state => state is { IsPausedOnError: true, RunStatus: "io-error", Disks: [{ Failed: true, PausedForSpace: false }] }, "standing on an error");
         Assert.True(disk.Fails);
         Assert.DoesNotContain('!', Serial());
         Assert.InRange(Serial().Length, 1, (int)EndSector / BootSectorGuest.SectorsPerWrite - 1);

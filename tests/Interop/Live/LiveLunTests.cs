@@ -70,7 +70,7 @@ public sealed class LiveLunTests
         await NodeCluster.AcquaintedAsync(nodes);
         await pool.SpmAsync($"domain add-device {old}");
         await pool.SpmAsync("volume create --alias base --size 100M");
-        await leader.Client.AskAsync(new VolumeChange.Share { Volume = "base" });
+        await leader.Client.AskAsync(new VolumeChange.MakeTemplate { Volume = "base" });
         await pool.SpmAsync("volume create --alias db --parent base");
         await pool.SpmAsync("volume create --alias raw --size 128M --format raw");
         await pool.Guest.StartAsync(pool.Host);

@@ -50,8 +50,8 @@ public sealed class LiveSnapshotTests
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");
         var node = pool.Host.Client;
-        await node.AskAsync(new VolumeChange.Share { Volume = "db" });
-        await node.AskAsync(new VolumeChange.Describe("base") { Volume = "db" });
+        await node.AskAsync(new VolumeChange.MakeTemplate { Volume = "db" });
+        await node.AskAsync(new VolumeChange.Rename("base") { Volume = "db" });
         await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "db", Parent: "base"));
         await pool.SpmAsync("snapshot create db --name empty");
         await pool.Guest.StartAsync(pool.Host);
@@ -103,7 +103,7 @@ public sealed class LiveSnapshotTests
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");
         var node = pool.Host.Client;
-        await node.AskAsync(new VolumeChange.Freeze("s1") { Volume = "db" });
+        await node.AskAsync(new VolumeChange.CreateSnapshot("s1") { Volume = "db" });
         await node.AskAsync(new ExtendVolumeRequest(248 << 20, null, null, null) { Volume = "db" });
         await node.AskAsync(new SpaceRequest(ReservePercent: 0, ReserveMib: 0));
         await pool.Guest.StartAsync(pool.Host);

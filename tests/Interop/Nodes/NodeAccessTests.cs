@@ -24,7 +24,7 @@ public sealed class NodeAccessTests
         await NodeCluster.LeaderAsync([node]);
         var active = await node.Client.ActivateAsync($"{await NodeCluster.CreateVolumeAsync(node)}", readOnly: false);
         Assert.Equal(0, (await WriteAsync(group: 65534)).ExitCode);
-        Assert.Contains("Permission denied", (await WriteAsync(group: 65533)).Words, StringComparison.Ordinal);
+        Assert.Contains("Permission denied", (await WriteAsync(group: 65533)).Message, StringComparison.Ordinal);
 
         Task<ToolOutcome> WriteAsync(int group) => cluster.Children.RunAsync(
             "setpriv", ["--reuid", "65533", "--regid", $"{group}", "--clear-groups", "qemu-io", "-f", "raw", "-c", "write 1M 4k", $"nbd+unix:///{active.Volume}?socket={active.Socket}"],
@@ -48,7 +48,7 @@ public sealed class NodeAccessTests
             (await Task.WhenAll(nodes.Select(node => node.Client.AskAsync(new AuthorityRequest())))).All(told => told == renewed));
         keys.AddRange(new[] { 1, 2 }.SelectMany(Keys));
         var token = (await cluster.SpmAsync("access", "add", "Ann", "--role", "viewer", "--url", nodes[0].Url)).Output.Trim();
-        await using (var client = TokenClient.Of(nodes[1].Url, token, null, null, isStrange: false, "test"))
+        await using (var client = TokenClient.Of(nodes[1].Url, token, null, null, isForeign: false, "test"))
         {
             await client.AskAsync(new ListVolumesRequest());
             await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new GarbageRequest(true)));

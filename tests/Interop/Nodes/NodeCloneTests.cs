@@ -32,7 +32,7 @@ public sealed class NodeCloneTests
         await NodeCluster.WaitAsync("the cloned lease is read", async () => (await node.Client.StatusAsync()).LeaderId == 1);
         Assert.Null((await node.Client.StatusAsync()).LeaderUrl);
         await Assert.ThrowsAsync<Refusal>(() => NodeCluster.CreateVolumeAsync(node));
-        await Assert.ThrowsAsync<Refusal>(() => node.Client.WishAsync("1", new HostWishesRequest(null, Maintenance: true)));
+        await Assert.ThrowsAsync<Refusal>(() => node.Client.SetPreferencesAsync("1", new HostWishesRequest(null, Maintenance: true)));
         Assert.Single(await spm.Client.AskAsync(new ListVolumesRequest()));
         Assert.False((await spm.Client.HostsAsync())[0].Maintenance);
     }

@@ -86,10 +86,10 @@ public sealed class NodeImageTests
         var golden = await pool.CreateAsync();
         await pool.WriteAsync(golden, "write -P 7 0 64M", "write -P 8 200M 64k");
         var refusedWhileWritten = await pool.Host.ActivateAsync(golden, readOnly: false);
-        await pool.RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.Share { Volume = golden }));
+        await pool.RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.MakeTemplate { Volume = golden }));
         await pool.RefusedAsync("is active on", () => pool.CreateAsync(parent: golden));
         await pool.Host.DeactivateAsync(refusedWhileWritten.Volume);
-        Assert.Equal("template", (await pool.Host.AskAsync(new VolumeChange.Share { Volume = golden })).Role);
+        Assert.Equal("template", (await pool.Host.AskAsync(new VolumeChange.MakeTemplate { Volume = golden })).Role);
         await pool.RefusedAsync("template", () => pool.Host.ActivateAsync(golden, readOnly: false));
 
         var disks = new[] { await pool.CreateAsync(parent: golden), await pool.CreateAsync(parent: golden) };
@@ -136,7 +136,7 @@ public sealed class NodeImageTests
         Assert.InRange(reduced.AllocatedBytes, 150 * Mib, 384 * Mib);
         await pool.ReadAsync(disk, "read -P 5 0 150M");
         Assert.Equal(reduced.AllocatedBytes, (await pool.Host.AskAsync(new VolumeChange.Reduce { Volume = disk })).AllocatedBytes);
-        Assert.Equal("büro", (await pool.Host.AskAsync(new VolumeChange.Describe("büro") { Volume = disk })).Alias);
+        Assert.Equal("büro", (await pool.Host.AskAsync(new VolumeChange.Rename("büro") { Volume = disk })).Alias);
         await pool.RefusedAsync("cannot be shrunk", () => pool.Host.AskAsync(new VolumeChange.Resize(1 * Mib) { Volume = "büro" }));
         await pool.CheckAsync();
     }

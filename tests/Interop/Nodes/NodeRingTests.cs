@@ -15,7 +15,7 @@ public sealed class NodeRingTests
     public async Task R7_R8_a_write_that_hangs_in_a_ring_keeps_its_volume_and_the_lock_of_its_killed_node()
     {
         DemoTools.NeedRoot();
-        Assert.SkipWhen(Ring.WhyNot() is not null, "io_uring: this kernel or container refuses it");
+        Assert.SkipWhen(Ring.WhyUnavailable() is not null, "io_uring: this kernel or container refuses it");
         await using var cluster = await NodeCluster.CreateAsync(killTimer: false);
         using var second = LoopDevice.Attach(NodeDevicesTests.Sparse(cluster.Run.At("second"), 4L << 30), 512, writable: true);
         using var hold = WriteHold.TryCreate(second.Path);

@@ -28,13 +28,13 @@ public sealed class NodeSpaceTests
         await guest.WriteAsync(0, Before);
 
         // In maintenance its host does not take the role, however long the guest needs to reach the end.
-        await node.Client.WishAsync("host2", new HostWishesRequest(null, Maintenance: true));
+        await node.Client.SetPreferencesAsync("host2", new HostWishesRequest(null, Maintenance: true));
         await spm.KillAsync();
         var (block, held) = await guest.WriteUntilNoSpaceAsync(Before);
         NodeCluster.Report($"held {held.TotalSeconds:0.00} s, then ENOSPC; block {block} of an allocation of {active.AllocatedBytes >> 20} MiB");
         Assert.True(held >= HoldLimit - TimeSpan.FromSeconds(0.2), $"held for only {held}");
         Assert.Contains("outcome=\"limit\"} 1\n", await node.MetricsAsync(), StringComparison.Ordinal);
-        await node.Client.WishAsync("host2", new HostWishesRequest(null, Maintenance: false));
+        await node.Client.SetPreferencesAsync("host2", new HostWishesRequest(null, Maintenance: false));
         // Its own host becomes SPM when the dead one is proven dead; the guest's retry then goes through.
         await NodeCluster.LeaderAsync([node]);
         Assert.Equal(0u, await guest.WriteAsync(block));

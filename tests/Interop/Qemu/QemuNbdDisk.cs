@@ -100,8 +100,8 @@ internal sealed class QemuNbdDisk : IExtendRequests, IStorageProbe, IAsyncDispos
         return new(new ExtendAnswer.Extended(AllocatedBytes));
     }
 
-    public ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop) =>
-        new(Fails ? new StorageVerdict.Broken("the disk fails") : new StorageVerdict.Whole());
+    public ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop) =>
+        new(Fails ? new StorageHealth.Broken("the disk fails") : new StorageHealth.Healthy());
 
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         new(new VolumeSizes(AllocatedBytes, MaximumBytes));

@@ -24,7 +24,7 @@ public sealed class SleepTests
         Assert.All(["sleep", "spm test", "delay"], word => Assert.Contains(word, asked, StringComparison.Ordinal));
         logind.TellSleep(true);
         Assert.True(await manager.NextAsync(Stop));
-        manager.LetGo();
+        manager.Release();
         await NodeCluster.WaitAsync("the lock is let go", () => Task.FromResult(logind.Held.Length == 0));
         // Both before the answer to the next call: they wait.
         logind.TellSleep(false);
@@ -46,7 +46,7 @@ public sealed class SleepTests
         // Closing its input ends the child.
         await using var input = child.StandardInput;
         Assert.Single(logind.Held);
-        manager.LetGo();
+        manager.Release();
         await NodeCluster.WaitAsync("the lock is let go", () => Task.FromResult(logind.Held.Length == 0));
         Assert.False(child.HasExited);
     }

@@ -15,7 +15,7 @@ public sealed class TemplateTests
         await using var store = await mount.OpenAsync();
         var pool = new LocalStoragePool(store, LocalPlace.Ports("host", Path.GetDirectoryName(mount.Path)!));
         var template = (await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "raw", "t"), stop: stop)).Volume;
-        await pool.AskAsync(new VolumeChange.Share { Volume = template }, stop: stop);
+        await pool.AskAsync(new VolumeChange.MakeTemplate { Volume = template }, stop: stop);
         var volume = (await pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "v", Parent: template), stop: stop)).Volume;
 
         await pool.AskAsync(new ForgetTemplateRequest(template), stop: stop);

@@ -7,16 +7,16 @@ namespace OvirtSpm.Monitor.Tests.Doubles;
 internal sealed class ProbeDouble : IStorageProbe
 {
     /// <summary>Null: it does not answer.</summary>
-    public StorageVerdict? Verdict { get; set; } = new StorageVerdict.Broken("the path is gone");
+    public StorageHealth? Verdict { get; set; } = new StorageHealth.Broken("the path is gone");
 
     public List<VolumeKey> Asked { get; } = [];
 
     public Action OnAsk { get; set; } = () => { };
 
-    public ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop)
+    public ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
         Asked.Add(volume);
         OnAsk();
-        return Verdict is { } verdict ? new(verdict) : new(new TaskCompletionSource<StorageVerdict>().Task);
+        return Verdict is { } verdict ? new(verdict) : new(new TaskCompletionSource<StorageHealth>().Task);
     }
 }

@@ -22,9 +22,9 @@ public class BlockLookTests
             look.Nodes.Values.OrderBy(node => node.NodeName, StringComparer.Ordinal));
         Assert.Equal("/run/nbd.sock", Assert.Single(look.Nodes.Values, node => node.NbdSocketPath is not null).NbdSocketPath);
         Assert.Equal(2162688, look.HighestBytes["vol1-nbd"]);
-        Assert.Equal("vol1-nbd", BlockLook.Bottom(look.Below, "vol1"));
-        Assert.Equal("vol1-nbd", BlockLook.Bottom(look.Below, "vol1-nbd"));
-        Assert.Equal("unknown", BlockLook.Bottom(look.Below, "unknown"));
+        Assert.Equal("vol1-nbd", BlockState.Bottom(look.Below, "vol1"));
+        Assert.Equal("vol1-nbd", BlockState.Bottom(look.Below, "vol1-nbd"));
+        Assert.Equal("unknown", BlockState.Bottom(look.Below, "unknown"));
         Assert.Equal(1 << 20, look.Devices[0].VirtualBytes);
         Assert.Contains(
             new DeviceStatus("/machine/peripheral/disk0/virtio-backend", "vol1", "failed", "nbd+unix:///vol1?socket=/run/nbd.sock", false),
@@ -56,7 +56,7 @@ public class BlockLookTests
 
     [Fact]
     public void A_ring_of_links_ends() =>
-        Assert.NotEmpty(BlockLook.Bottom(new Dictionary<string, string> { ["a"] = "b", ["b"] = "a" }, "a"));
+        Assert.NotEmpty(BlockState.Bottom(new Dictionary<string, string> { ["a"] = "b", ["b"] = "a" }, "a"));
 
     [Theory]
     [InlineData("null")]
@@ -96,10 +96,10 @@ public class BlockLookTests
             Assert.All(Read(changed).Nodes.Values, node => Assert.NotEmpty(node.NodeName));
         }, tests: 2000);
 
-    private static BlockLook Read(string[] replies)
+    private static BlockState Read(string[] replies)
     {
         var elements = replies.Select(reply => JsonDocument.Parse(reply).RootElement).ToArray();
-        return BlockLook.Read(elements[0], elements[1], elements[2], elements[3]);
+        return BlockState.Read(elements[0], elements[1], elements[2], elements[3]);
     }
 
     private static string Fixture(string name) =>

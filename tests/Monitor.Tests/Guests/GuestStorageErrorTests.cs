@@ -56,11 +56,11 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Pass(300);
         Assert.Empty(guest.Acts);
         Assert.Contains("stopped with an I/O error: the path is gone", watch.State.Detail);
-        Assert.Equal((true, true, "io-error"), (watch.State.StandsOnError, watch.State.Disks[0].Failed, watch.State.RunStatus));
-        storage.Verdict = new StorageVerdict.Whole();
+        Assert.Equal((true, true, "io-error"), (watch.State.IsPausedOnError, watch.State.Disks[0].Failed, watch.State.RunStatus));
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(2);
         Assert.Equal(["cont"], guest.Acts);
-        Assert.Equal((false, false, "running", ""), (watch.State.StandsOnError, watch.State.Disks[0].Failed, watch.State.RunStatus, watch.State.Detail));
+        Assert.Equal((false, false, "running", ""), (watch.State.IsPausedOnError, watch.State.Disks[0].Failed, watch.State.RunStatus, watch.State.Detail));
         Assert.Equal((1, 1), (counted["spm_guest_pauses storage"], counted["spm_guest_resumes storage"]));
         Assert.Equal(0, counted["spm_guest_resumes space"]);
     }
@@ -72,7 +72,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         guest.IoError(disk, nospace: false);
         Pass(5);
         Assert.Contains("did not respond within 5 s", watch.State.Detail);
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(2);
         Assert.Equal(["cont"], guest.Acts);
     }
@@ -81,7 +81,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     [Fact]
     public void What_was_found_of_the_storage_long_ago_does_not_count()
     {
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         storage.OnAsk = () => guest.Silent.Add("query-block");
         guest.IoError(disk, nospace: false);
         var asked = guest.Server.LastId;
@@ -99,7 +99,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     public void Left_paused_it_is_not_even_looked_after_until_somebody_says_otherwise()
     {
         watch.Use(new PausePolicy(ResumeBehavior.LeavePaused, TimeSpan.Zero));
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         guest.IoError(disk, nospace: false);
         Pass(600);
         Assert.Empty(guest.Acts);
@@ -116,7 +116,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Pass(29); // the looks at a guest that is well are 30 s apart: too far to know when it stopped
         guest.IoError(disk, nospace: false);
         Pass(70);
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(2);
         Assert.Equal(["cont"], guest.Acts);
         Pass(600);
@@ -130,12 +130,12 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         guest.IoError(disk, nospace: false);
         Pass(79);
         Assert.Empty(guest.Acts);
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(4);
         Assert.Equal(["quit"], guest.Acts);
         Assert.Equal(1, counted["spm_guest_kills"]);
         Assert.Contains("killed by its policy", watch.State.Detail);
-        Assert.False(watch.State.StandsOnError);
+        Assert.False(watch.State.IsPausedOnError);
     }
 
     /// A person continued it while the watch made up its mind, and QEMU's event is still on its way.
@@ -167,7 +167,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Pass(100);
         guest.IoError(disk, nospace: false);
         guest.Server.Listening = true;
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(60);
         Assert.Empty(guest.Acts);
         Assert.Contains("may have been paused for 80 s", watch.State.Detail);
@@ -210,12 +210,12 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     [Fact]
     public void An_error_on_storage_that_is_not_ours_is_left_to_others_and_told()
     {
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         guest.IoError(foreign, nospace: false);
         Pass(120);
         Assert.Empty(guest.Acts);
         Assert.Contains("not served by this pool", watch.State.Detail);
-        Assert.False(watch.State.StandsOnError);
+        Assert.False(watch.State.IsPausedOnError);
     }
 
     [Fact]
@@ -225,18 +225,18 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         spm.Allocated[second] = 200;
         var full = guest.Add("full", $"/run/spm/{second.Domain:D}/{second.Volume:D}.sock", 200);
         spm.Grown = (volume, bytes) => (volume == Key ? disk : full).AllocatedBytes = bytes;
-        watch.LookNow();
+        watch.PollNow();
         spm.Refusal = "the pool is full";
         guest.Write(full, 230);
         guest.IoError(disk, nospace: false);
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(10);
         Assert.DoesNotContain("cont", guest.Acts);
-        storage.Verdict = new StorageVerdict.Broken("the path is gone");
+        storage.Verdict = new StorageHealth.Broken("the path is gone");
         spm.Refusal = null;
         Pass(10);
         Assert.DoesNotContain("cont", guest.Acts);
-        storage.Verdict = new StorageVerdict.Whole();
+        storage.Verdict = new StorageHealth.Healthy();
         Pass(2);
         Assert.Single(guest.Acts, act => act == "cont");
         Assert.Equal("running", guest.Status);

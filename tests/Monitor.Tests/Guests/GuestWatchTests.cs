@@ -270,7 +270,7 @@ public sealed class GuestWatchTests : IDisposable
         Start(200);
         AddDisk(500);
         guest.Remove(disks[0]);
-        watch.LookNow();
+        watch.PollNow();
         Assert.Equal([DiskPhase.Lost, DiskPhase.Quiet], watch.State.Disks.Select(disk => disk.Phase));
         Assert.Contains("removed or replaced", watch.State.Disks[0].Detail);
         Assert.Equal("threshold disk1-nbd 460", guest.Acts[^1]);

@@ -31,7 +31,7 @@ public sealed class FencingScenarioTests
 
         Assert.NotNull(Ask(world, new MeasureVolumeRequest(Disk)));
         Assert.NotNull(Ask(world, new CreateVolumeRequest($"{Guid.AllBitsSet}", null, 0, "cow", null) { Source = Disk }));
-        Ask(world, new VolumeChange.Describe("renamed") { Volume = Disk });
+        Ask(world, new VolumeChange.Rename("renamed") { Volume = Disk });
         Assert.Null(Ask(world, new TrimRequest()));
         Assert.Empty(world.AgentActions);
 

@@ -217,7 +217,7 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
     {
         if (host.Growth is { } growth)
         {
-            var reply = await growth.GrowAsync(Guid.Parse(volume), size, CancellationToken.None, byPerson: true);
+            var reply = await growth.GrowAsync(Guid.Parse(volume), size, CancellationToken.None, byOperator: true);
             // What the SPM has acknowledged stays so, whatever became of the host that asked it.
             if (IsOpen(volume, token))
             {
@@ -253,7 +253,7 @@ internal sealed class PoolClient(PoolWorld world, int volumes, int meanMilliseco
         if (host.Node is { } node)
         {
             host.StopGuest(volume);
-            var view = await LunReader.ViewAsync((PoolDomain)node.Ground);
+            var view = await LunReader.ViewAsync((PoolDomain)node.ControlArea);
             var there = view.Find(volume);
             await host.Activator!.DeactivateAsync(there.Uuid, there.Tags.Slot);
             host.NoLongerServes(volume);

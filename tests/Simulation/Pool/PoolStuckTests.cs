@@ -107,7 +107,7 @@ public class PoolStuckTests(ITestOutputHelper output)
         {
             try
             {
-                var there = (await LunReader.ViewAsync((PoolDomain)host.Node!.Ground)).Find(volume);
+                var there = (await LunReader.ViewAsync((PoolDomain)host.Node!.ControlArea)).Find(volume);
                 await activator.DeactivateAsync(there.Uuid, there.Tags.Slot);
             }
             catch (Refusal)

@@ -71,7 +71,7 @@ public sealed class QuickTakeoverTests
         spm.Thaw();
         world.RunUntil(w => IsFull(w) && w.Leader!.LeadingTerm!.Fence.Epoch > interim, Seconds(3), "the end of the interim");
         Assert.All(world.Metadata.Images, copy => Assert.True(copy.Group!.Epoch > interim));
-        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.TimeoutSeconds);
     }
 
     [Fact]
@@ -83,9 +83,9 @@ public sealed class QuickTakeoverTests
         world.RunFor(Seconds(6));
         spm.Thaw();
         world.RunFor(TimeSpan.FromMinutes(59));
-        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+        Assert.Equal(6, world.Leader!.Node!.Membership.Terms.Announced!.TimeoutSeconds);
         world.RunFor(TimeSpan.FromMinutes(2));
-        Assert.Equal(3, world.Leader!.Node!.Membership.Terms.Announced!.PatienceSeconds);
+        Assert.Equal(3, world.Leader!.Node!.Membership.Terms.Announced!.TimeoutSeconds);
     }
 
     [Theory]
@@ -112,7 +112,7 @@ public sealed class QuickTakeoverTests
             problem.Contains($"'host{old}' (host id {old}) runs an earlier release", StringComparison.Ordinal));
         // An earlier release deposes nobody itself.
         var earlier = world.Hosts[old - 1];
-        Assert.Null(Try(world, earlier, () => earlier.Node!.Membership.WishAsync(new(0, Maintenance: true))));
+        Assert.Null(Try(world, earlier, () => earlier.Node!.Membership.SetPreferencesAsync(new(0, Maintenance: true))));
         spm.Reset();
         world.RunFor(Seconds(130));
         Assert.Null(world.Leader);

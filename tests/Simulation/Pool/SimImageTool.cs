@@ -45,6 +45,6 @@ internal sealed class SimImageTool(PoolWorld world) : IImageTool
     public Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop) =>
         throw new NotSupportedException();
 
-    public Task NameParentAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop) =>
+    public Task SetBackingAsync(ImageLayer image, ImageLayer? parent, Func<bool> mayWrite, CancellationToken stop) =>
         throw new NotSupportedException();
 }

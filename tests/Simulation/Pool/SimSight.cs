@@ -5,7 +5,7 @@ using OvirtSpm.Node.Roles;
 namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>Heartbeats between the hosts as one life of one host sees them, and what hosts say about them on the LUN.</summary>
-internal sealed class SimSight : INetworkSight
+internal sealed class SimSight : INetworkView
 {
     private readonly PoolWorld world;
     private readonly PoolHost host;
@@ -22,7 +22,7 @@ internal sealed class SimSight : INetworkSight
         Look();
     }
 
-    public NetworkSight? Now { get; private set; }
+    public NetworkView? Now { get; private set; }
 
     /// <summary>A host is missed a few seconds after its last answer, and back a few seconds after the first.</summary>
     private void Look()
@@ -49,9 +49,9 @@ internal sealed class SimSight : INetworkSight
         }
 
         Now = membership.IsValid
-            ? NetworkSight.Of([.. living.Select(there => reports.Of(now, there.Id, links[there.Id - 1].IsReached, mayLead: true))])
+            ? NetworkView.Of([.. living.Select(there => reports.Of(now, there.Id, links[there.Id - 1].IsReached, mayLead: true))])
             : null;
-        clock.CreateTimer(_ => Look(), null, NetworkSight.ReadEvery, Timeout.InfiniteTimeSpan);
+        clock.CreateTimer(_ => Look(), null, NetworkView.ReadEvery, Timeout.InfiniteTimeSpan);
     }
 
     private void Report(TimeSpan now, int reached)
@@ -60,7 +60,7 @@ internal sealed class SimSight : INetworkSight
         var isWhole = !host.Misses && !world.Hosts.Any(other => other.Misses && links[other.Id - 1].IsReached);
         if (membership.IsValid && reports.IsDue(now, reached, isWhole))
         {
-            reports.Said(now, reached);
+            reports.Published(now, reached);
             world.Scheduler.After(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(500, "said after")), () => host.Reaches = (host.Reaches.Sequence + 1, reached));
         }
 

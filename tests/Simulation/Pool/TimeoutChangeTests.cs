@@ -32,7 +32,7 @@ public sealed class TimeoutChangeTests
             world.RunUntil(w => w.Leader is { } now && now != old, Limit, "an SPM with the new timeout");
 
             Assert.Null(old.LeadingTerm);
-            Assert.Equal(seconds, world.Leader!.Node!.Ground.Timing.IoTimeout.TotalSeconds);
+            Assert.Equal(seconds, world.Leader!.Node!.ControlArea.Timing.IoTimeout.TotalSeconds);
             old.Thaw();
             world.RunFor(TimeSpan.FromSeconds(20));
         }

@@ -59,18 +59,18 @@ public abstract class ClusterTransportContract
     {
         var node = new ScriptedNode { Peers = { Ready = new(false, "it is in maintenance") } };
         var notice = new HandOverNotice(HandOverStage.Prepare, 1, 17, 2);
-        Assert.Equal(new(false, "it is in maintenance"), await Notices.TellAsync(await ServeAsync(node), notice));
+        Assert.Equal(new(false, "it is in maintenance"), await Notices.NotifyAsync(await ServeAsync(node), notice));
         Assert.Equal([notice], node.Peers.Heard);
-        Assert.Equal(RefusalCode.Unavailable, (await Assert.ThrowsAsync<Refusal>(() => Notices.TellAsync(Nowhere, notice))).Code);
+        Assert.Equal(RefusalCode.Unavailable, (await Assert.ThrowsAsync<Refusal>(() => Notices.NotifyAsync(Nowhere, notice))).Code);
     }
 
     [Fact]
     public async Task Events_are_taken_by_the_SPM_only()
     {
         var notice = new EventNotice([PoolEvent.Of(EventKind.Paused, "a guest \u001b[31m")]);
-        Assert.True(await Events.TellAsync(await ServeAsync(new ScriptedNode()), notice));
-        Assert.Equal(false, await Events.TellAsync(await ServeAsync(new ScriptedNode { LeaderUrl = "http://other" }), notice));
-        Assert.Equal(false, await Events.TellAsync(Nowhere, notice));
+        Assert.True(await Events.NotifyAsync(await ServeAsync(new ScriptedNode()), notice));
+        Assert.Equal(false, await Events.NotifyAsync(await ServeAsync(new ScriptedNode { LeaderUrl = "http://other" }), notice));
+        Assert.Equal(false, await Events.NotifyAsync(Nowhere, notice));
     }
 
     [Fact]

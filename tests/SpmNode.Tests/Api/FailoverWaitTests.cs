@@ -45,7 +45,7 @@ public sealed class FailoverWaitTests : IWaitProgress
         Assert.Matches(@"^waiting up to \d+ s", Assert.Single(notices));
     }
 
-    void IWaitProgress.Waits(string why) => notices.Add(why);
+    void IWaitProgress.ReportWait(string why) => notices.Add(why);
 
     void IProgress<double>.Report(double value)
     {

@@ -64,18 +64,18 @@ public sealed class MemberRelayTests : IAsyncDisposable
         await using var transport = new HttpClusterTransport(TimeSpan.FromSeconds(20), members: asking);
         await transport.ExtendAsync(url, Request, default);
 
-        var (old, changed) = (mine.Hash, change.AskAsync());
-        Assert.True(change.Step(isTold: true));
+        var (old, changed) = (mine.Hash, change.RequestAsync());
+        Assert.True(change.Step(isPublished: true));
         answering.Known[mine.NextHash] = 1;
         // Not before both stand there, and everybody has read them.
-        Assert.False(change.Step(isTold: false));
+        Assert.False(change.Step(isPublished: false));
         clock.Pass(TimeSpan.FromMinutes(1));
-        Assert.False(change.Step(isTold: true));
+        Assert.False(change.Step(isPublished: true));
         clock.Pass(TimeSpan.FromSeconds(5));
-        Assert.False(change.Step(isTold: true));
+        Assert.False(change.Step(isPublished: true));
         Assert.Equal(old, mine.Hash);
         clock.Pass(TimeSpan.FromSeconds(1));
-        Assert.True(change.Step(isTold: true));
+        Assert.True(change.Step(isPublished: true));
         await changed;
         answering.Known.Remove(old);
 
@@ -94,7 +94,7 @@ public sealed class MemberRelayTests : IAsyncDisposable
 
     static ExtendVolumeRequest Request => new(1, 1, 1, 1) { Volume = Volume };
 
-    async Task<string> ServeAsync() => (served ??= await ServedNode.StartAsync(spm, new ApiDoors(members: answering))).Url;
+    async Task<string> ServeAsync() => (served ??= await ServedNode.StartAsync(spm, new ApiServerOptions(members: answering))).Url;
 
     async Task<ExtendVolumeReply> ExtendAsync(string url)
     {

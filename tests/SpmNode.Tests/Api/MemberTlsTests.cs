@@ -186,11 +186,11 @@ public sealed class MemberTlsTests : IAsyncDisposable
     {
         hosta.Addresses[7400] = hostb;
         using var forwarder = new Forwarder(hosta, spm.Status);
-        Assert.True(forwarder.Takes("http://192.0.2.1:7400", new Caller(Role.Admin, "root")));
-        Assert.False(forwarder.Takes("http://127.0.0.1:7400", new Caller(Role.Admin, "root")));
-        Assert.True(forwarder.Takes("http://127.0.0.1:7400", new Caller(Role.Operator, "user 1000")));
-        Assert.False(forwarder.Takes("http://192.0.2.1:7400", Caller.Anybody));
-        Assert.False(forwarder.Takes("http://192.0.2.1:7401", new Caller(Role.Admin, "root")));
+        Assert.True(forwarder.ShouldForward("http://192.0.2.1:7400", new Caller(Role.Admin, "root")));
+        Assert.False(forwarder.ShouldForward("http://127.0.0.1:7400", new Caller(Role.Admin, "root")));
+        Assert.True(forwarder.ShouldForward("http://127.0.0.1:7400", new Caller(Role.Operator, "user 1000")));
+        Assert.False(forwarder.ShouldForward("http://192.0.2.1:7400", Caller.Anonymous));
+        Assert.False(forwarder.ShouldForward("http://192.0.2.1:7401", new Caller(Role.Admin, "root")));
     }
 
     /// It is SPM, and its key comes to the LUN a moment after its address.
@@ -200,9 +200,9 @@ public sealed class MemberTlsTests : IAsyncDisposable
         hosta.Looks = 3;
         using var forwarder = new Forwarder(hosta, spm.Status);
         var root = new Caller(Role.Admin, "root");
-        Assert.False(forwarder.Takes("http://192.0.2.1:7400", root));
-        await forwarder.LookForAsync("http://192.0.2.1:7400", root);
-        Assert.True(forwarder.Takes("http://192.0.2.1:7400", root));
+        Assert.False(forwarder.ShouldForward("http://192.0.2.1:7400", root));
+        await forwarder.WaitForKeyAsync("http://192.0.2.1:7400", root);
+        Assert.True(forwarder.ShouldForward("http://192.0.2.1:7400", root));
     }
 
     /// As an import sends them: more than a node takes in one request otherwise, and never kept in memory.
@@ -234,7 +234,7 @@ public sealed class MemberTlsTests : IAsyncDisposable
 
     async Task<string> ServeAsync(ScriptedNode node, ScriptedMembers? keys, ICallers? callers = null, IForwarder? forwarder = null)
     {
-        var served = await ServedNode.StartAsync(node, new ApiDoors(callers, members: keys, forwarder: forwarder));
+        var served = await ServedNode.StartAsync(node, new ApiServerOptions(callers, members: keys, forwarder: forwarder));
         ending.Add(served);
         return served.Url;
     }
@@ -252,9 +252,9 @@ public sealed class MemberTlsTests : IAsyncDisposable
     /// <summary>Between hosts of one machine nothing is passed on.</summary>
     sealed class Always(IForwarder forwarder) : IForwarder
     {
-        public bool Takes(string url, Caller caller, bool followsRedirects) => true;
+        public bool ShouldForward(string url, Caller caller, bool followsRedirects) => true;
 
-        public Task LookForAsync(string url, Caller caller) => Task.CompletedTask;
+        public Task WaitForKeyAsync(string url, Caller caller) => Task.CompletedTask;
 
         public Task ForwardAsync(Microsoft.AspNetCore.Http.HttpContext context, string url, Caller caller) => forwarder.ForwardAsync(context, url, caller);
     }

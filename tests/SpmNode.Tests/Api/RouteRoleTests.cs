@@ -124,7 +124,7 @@ public sealed class RouteRoleTests
         socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         socket.Listen();
         var callers = new AccessTests.ScriptedCallers { Caller = new Caller(Role.Admin, "somebody") };
-        await using var app = ApiServer.Build(socket, new ScriptedNode(), doors: new(callers));
+        await using var app = ApiServer.Build(socket, new ScriptedNode(), settings: new(callers));
         app.MapGet("/v1/undeclared", () => "open");
         using var http = new HttpClient { BaseAddress = new Uri($"http://{socket.LocalEndPoint}") };
         await app.StartAsync(stop);

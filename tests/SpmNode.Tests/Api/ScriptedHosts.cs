@@ -12,7 +12,7 @@ sealed class ScriptedHosts : IHostService
 
     public HandOverNoticeReply Ready { get; set; } = new(true, null);
 
-    public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice)
+    public Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice)
     {
         Heard.Add(notice);
         return Task.FromResult(Ready);
@@ -26,7 +26,7 @@ sealed class ScriptedHosts : IHostService
 
     public Task<string?> RedirectToHostAsync(string host) => Task.FromResult<string?>(null);
 
-    public Task<HostWishesReply> WishAsync(HostWishesRequest request) =>
+    public Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request) =>
         Task.FromResult(new HostWishesReply(1, "a", request.Preference ?? 0, request.Maintenance ?? false, "as it was"));
 
     public Task<RekeyReply> RekeyAsync() => Task.FromResult(new RekeyReply(1, "a"));

@@ -40,7 +40,7 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
         }
     }
 
-    public Task LookForAsync(string host, int port)
+    public Task DiscoverAsync(string host, int port)
     {
         if (--Looks == 0)
         {

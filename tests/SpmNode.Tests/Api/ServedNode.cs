@@ -12,11 +12,11 @@ sealed class ServedNode : IAsyncDisposable
     readonly Socket listener;
     readonly WebApplication app;
 
-    ServedNode(INodeService node, ApiDoors? doors, Socket listener)
+    ServedNode(INodeService node, ApiServerOptions? doors, Socket listener)
     {
         this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
-        app = ApiServer.Build(listener, node, doors: doors);
+        app = ApiServer.Build(listener, node, settings: doors);
     }
 
     public string Url { get; }
@@ -24,7 +24,7 @@ sealed class ServedNode : IAsyncDisposable
     /// <summary>What its settings come from.</summary>
     public IEnumerable<IConfigurationProvider> Settings => ((IConfigurationRoot)app.Configuration).Providers;
 
-    public static async Task<ServedNode> StartAsync(INodeService node, ApiDoors? doors = null, Socket? listener = null)
+    public static async Task<ServedNode> StartAsync(INodeService node, ApiServerOptions? doors = null, Socket? listener = null)
     {
         var served = new ServedNode(node, doors, listener ?? NodeHost.Listen("127.0.0.1:0"));
         await served.app.StartAsync();

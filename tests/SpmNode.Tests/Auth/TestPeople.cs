@@ -21,8 +21,8 @@ sealed class TestPeople : IRemoteAuth, IAsyncDisposable
     TestPeople(TestTerm term, Authority authority, GrantChanges grants, TimeProvider clock)
     {
         (Term, Authority, Grants, tokens) = (term, authority, grants, new TokenValidator(new AccessStore(term.Domain), clock));
-        (key, Signed) = (NodeKey.Open(state, Guid.Empty), authority.Sign(["localhost", "127.0.0.1"], clock.GetUtcNow()));
-        Shown = Signed;
+        (key, PoolCertificate) = (NodeKey.Open(state, Guid.Empty), authority.Sign(["localhost", "127.0.0.1"], clock.GetUtcNow()));
+        WebCertificate = PoolCertificate;
         Node = new ScriptedNode { Trusted = authority.Reply };
     }
 
@@ -40,9 +40,9 @@ sealed class TestPeople : IRemoteAuth, IAsyncDisposable
 
     public string Https => "https" + Url[4..];
 
-    public SslStreamCertificateContext? Shown { get; set; }
+    public SslStreamCertificateContext? WebCertificate { get; set; }
 
-    public SslStreamCertificateContext? Signed { get; }
+    public SslStreamCertificateContext? PoolCertificate { get; }
 
     string? IRemoteAuth.Key => Authority.Key;
 
@@ -52,7 +52,7 @@ sealed class TestPeople : IRemoteAuth, IAsyncDisposable
         var (authority, grants) = (Authority.Create(term.Domain.Superblock.Pool), new GrantChanges(term.Domain, term.Term.Fence, clock ?? TimeProvider.System));
         await grants.SetAuthorityAsync(authority.Certificate, null);
         var people = new TestPeople(term, authority, grants, clock ?? TimeProvider.System);
-        people.served = await ServedNode.StartAsync(people.Node, new ApiDoors(
+        people.served = await ServedNode.StartAsync(people.Node, new ApiServerOptions(
             callers ?? new Strangers(), members: new ScriptedMembers(people.key),
             auth: people, audit: line =>
         {

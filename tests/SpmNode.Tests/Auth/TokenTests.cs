@@ -54,7 +54,7 @@ public sealed class TokenTests
         var (token, theirs) = (await people.GiveAsync("Ann", "operator"), await strangers.GiveAsync("Ann", "operator"));
 
         // As people copy it from 'spm host list'.
-        await using (var client = TokenClient.Of(people.Url, $"{theirs} {token}", null, null, isStrange: false, "x"))
+        await using (var client = TokenClient.Of(people.Url, $"{theirs} {token}", null, null, isForeign: false, "x"))
         {
             Assert.Single(await client.AskAsync(new ListVolumesRequest()));
             Assert.Equal(RefusalCode.Denied, (await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new GarbageRequest(true)))).Code);
@@ -63,12 +63,12 @@ public sealed class TokenTests
         Assert.Contains("nothing was sent", (await Assert.ThrowsAsync<Refusal>(() => wrong.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         Assert.DoesNotContain(strangers.Node.Asked, asked => asked is ListVolumesRequest);
         // On the own machine a node knows its users without one, too.
-        await using (var here = TokenClient.Of(strangers.Url, token, null, null, isStrange: false, "x"))
+        await using (var here = TokenClient.Of(strangers.Url, token, null, null, isForeign: false, "x"))
         {
             Assert.Contains("a program on another machine may not access",
                 (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         }
-        Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isStrange: false, "x")).Code);
+        Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isForeign: false, "x")).Code);
     }
 
     /// On a busy machine the handshake took longer than a machine has to answer, and the command asked whether that machine was up.
@@ -78,7 +78,7 @@ public sealed class TokenTests
         await using var people = await TestPeople.StartAsync();
         var token = await people.GiveAsync("Ann", "operator");
         using var busy = new SlowListener();
-        await using var client = TokenClient.Of(busy.Url, token, null, null, isStrange: false, "x");
+        await using var client = TokenClient.Of(busy.Url, token, null, null, isForeign: false, "x");
         Assert.Single(await busy.ForwardAsync(client.AskAsync(new ListVolumesRequest()), people.Url));
     }
 
@@ -88,8 +88,8 @@ public sealed class TokenTests
     {
         await using var people = await TestPeople.StartAsync();
         using var elsewhere = Authority.Create(Guid.Empty);
-        people.Shown = elsewhere.Sign(["spm.example"], DateTimeOffset.UtcNow);
-        await using (var client = TokenClient.Of(people.Url, await people.GiveAsync("Zoë", "viewer"), null, null, isStrange: false, "x"))
+        people.WebCertificate = elsewhere.Sign(["spm.example"], DateTimeOffset.UtcNow);
+        await using (var client = TokenClient.Of(people.Url, await people.GiveAsync("Zoë", "viewer"), null, null, isForeign: false, "x"))
         {
             Assert.Single(await client.AskAsync(new ListVolumesRequest()));
         }
@@ -107,7 +107,7 @@ public sealed class TokenTests
         await using var people = await TestPeople.StartAsync();
         await using var between = await TestPeople.StartAsync();
         between.Node.Trusted = people.Authority.Reply;
-        await using var client = TokenClient.Of(between.Url, await people.GiveAsync("Ann", "admin"), null, null, isStrange: false, "x");
+        await using var client = TokenClient.Of(between.Url, await people.GiveAsync("Ann", "admin"), null, null, isForeign: false, "x");
         Assert.Contains("did not authenticate",
             (await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         Assert.All(between.Node.Asked, asked => Assert.IsType<AuthorityRequest>(asked));
@@ -118,7 +118,7 @@ public sealed class TokenTests
     {
         await using var people = await TestPeople.StartAsync();
         var token = await people.GiveAsync("Ann\u202e", "operator");
-        await using (var client = TokenClient.Of(people.Url, token, null, null, isStrange: false, "x"))
+        await using (var client = TokenClient.Of(people.Url, token, null, null, isForeign: false, "x"))
         {
             await client.AskAsync(new ListVolumesRequest());
             await client.AskAsync(new DeleteVolumeRequest("my\ndisk", "3.0f8fad5bd9cb469fa16570867728950e.17"));

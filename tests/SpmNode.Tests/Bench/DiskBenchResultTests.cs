@@ -8,7 +8,7 @@ public class DiskBenchResultTests
     public void Each_figure_is_the_median_of_its_own()
     {
         static DiskBenchResult Round(double rate, double p99, double processor, double stolen) => new("spm", "write", 4096, 1, rate, p99, processor, stolen);
-        Assert.Equal(Round(200, 2, 31, 4), DiskBenchResult.MiddleOf([Round(300, 1, 31, 9), Round(100, 2, 50, 0), Round(200, 900, 20, 4)]));
+        Assert.Equal(Round(200, 2, 31, 4), DiskBenchResult.MedianOf([Round(300, 1, 31, 9), Round(100, 2, 50, 0), Round(200, 900, 20, 4)]));
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed class DiagnosticsTests : IDisposable
     {
         ErrorReply error;
         var node = new ScriptedNode { Extend = _ => InjectedBug<ExtendVolumeReply>() };
-        await using (var served = await ServedNode.StartAsync(node, new ApiDoors(audit: audit.Enqueue)))
+        await using (var served = await ServedNode.StartAsync(node, new ApiServerOptions(audit: audit.Enqueue)))
         {
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
             using var response = await http.PostAsJsonAsync($"{served.Url}/v1/volumes/x/extend", new { sizeBytes = 1 });
@@ -76,7 +76,7 @@ public sealed class DiagnosticsTests : IDisposable
         using var scope = new LogScope("task", "7");
         DiagnosticLog.Qmp.Debug($"hidden {InjectedBug<int>()}");
         DiagnosticLog.Commits.Debug($"seqno {12}");
-        DiagnosticLog.Node.Logger.Say("host id released");
+        DiagnosticLog.Node.Logger.Info("host id released");
         Assert.Contains("debug commit [task 7]: seqno 12", lines);
         Assert.Contains("host id released", lines);
     }

@@ -10,7 +10,7 @@ public class NodeLogTests
 {
     [Fact]
     public void People_see_the_time_and_further_lines_indented() =>
-        Assert.Equal("14:05:06.007 one\n  two", NodeLog.ForPeople(new DateTime(2030, 1, 2, 14, 5, 6, 7, DateTimeKind.Utc), "one\ntwo"));
+        Assert.Equal("14:05:06.007 one\n  two", NodeLog.ForTerminal(new DateTime(2030, 1, 2, 14, 5, 6, 7, DateTimeKind.Utc), "one\ntwo"));
 
     [Theory]
     [InlineData(LogLevel.Information, "<6>")]
@@ -23,9 +23,9 @@ public class NodeLogTests
     public void A_text_with_braces_is_no_template()
     {
         var log = new ListLogger();
-        log.Say("guest '{0}' {name} {");
+        log.Info("guest '{0}' {name} {");
         log.Warn("{}");
-        log.Fail("{{x}}");
+        log.Error("{{x}}");
         Assert.Equal(["guest '{0}' {name} {", "{}", "{{x}}"], log);
         Assert.Equal([LogLevel.Information, LogLevel.Warning, LogLevel.Error], log.Levels);
     }

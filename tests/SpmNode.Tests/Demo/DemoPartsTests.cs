@@ -88,13 +88,13 @@ public sealed class DemoPartsTests
     public void A_run_holds_only_if_everything_was_confirmed()
     {
         var held = new DemoSummary(3, 18, 2, 1, 2, 0, 900, 11, 12.5, 30, 1.1, [new("vgck", "fine", true)]);
-        Assert.True(held.Held);
-        Assert.False((held with { Verified = [] }).Held);
-        Assert.False((held with { Verified = [new("vgck", "fine", true), new("lvs", "not", false)] }).Held);
-        Assert.False((held with { GuestWriteErrors = 1 }).Held);
-        Assert.False((held with { FailoverSeconds = 12.6 }).Held);
-        Assert.False((held with { FailoverSeconds = null }).Held);
-        Assert.False((held with { Extends = 0 }).Held);
+        Assert.True(held.Passed);
+        Assert.False((held with { Verified = [] }).Passed);
+        Assert.False((held with { Verified = [new("vgck", "fine", true), new("lvs", "not", false)] }).Passed);
+        Assert.False((held with { GuestWriteErrors = 1 }).Passed);
+        Assert.False((held with { FailoverSeconds = 12.6 }).Passed);
+        Assert.False((held with { FailoverSeconds = null }).Passed);
+        Assert.False((held with { Extends = 0 }).Passed);
     }
 
     static ToolOutcome Outcome(string output, string errors) => new(0, output, errors);

@@ -27,7 +27,7 @@ public sealed class PlacementTests
             Volume("base", 10, null) with { Role = "template" }, Volume("db@a", 30, "base"), Volume("db", 5, "db@a"),
             Volume("web", 5, "base"), Volume("mail", 4, "base"),
         ];
-        IEnumerable<string> Plan(long second) => DrainPlan.Make(volumes, [(Domain("one", 50), []), (Domain("two", second), [])])
+        IEnumerable<string> Plan(long second) => DrainPlan.Build(volumes, [(Domain("one", 50), []), (Domain("two", second), [])])
             .Select(step => $"{step.Volume.Volume} {step.To.Name}");
 
         Assert.Equal(["db one", "web one", "mail two", "base one"], Plan(14));

@@ -88,12 +88,12 @@ public sealed class EventsAskedTests
         await using (var served = await ServedNode.StartAsync(node))
         {
             url = served.Url;
-            Assert.True(await transport.TellAsync(url, notice));
+            Assert.True(await transport.NotifyAsync(url, notice));
             node.LeaderUrl = "http://other";
-            Assert.False(await transport.TellAsync(url, notice));
+            Assert.False(await transport.NotifyAsync(url, notice));
         }
 
-        Assert.False(await transport.TellAsync(url, notice));
+        Assert.False(await transport.NotifyAsync(url, notice));
         Assert.Equal("\u001b[2J", node.Noted.Events[0].Text);
     }
 

@@ -15,7 +15,7 @@ public sealed class HistoryQueueTests : IEventNotices
     readonly List<string> kinds = [];
     int dropped;
     PoolFence? fence;
-    LeaderRoute leader = new LeaderRoute.Nobody("none");
+    LeaderRoute leader = new LeaderRoute.None("none");
     Func<Task<bool?>> answer = () => Task.FromResult<bool?>(true);
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class HistoryQueueTests : IEventNotices
         hanging.SetResult();
     }
 
-    public Task<bool?> TellAsync(string url, EventNotice notice)
+    public Task<bool?> NotifyAsync(string url, EventNotice notice)
     {
         told.AddRange(notice.Events.Select(one => $"{url}: {one.Text}"));
         return answer();

@@ -11,7 +11,7 @@ public sealed class SeenHostsTests
     {
         var noted = new NotedEvents();
         var seen = new SeenHosts(noted);
-        void Look(HostState second, HostState third) => seen.Look([View(2, second), View(3, third)], host => $"host{host.Id}");
+        void Look(HostState second, HostState third) => seen.Update([View(2, second), View(3, third)], host => $"host{host.Id}");
         Look(HostState.Live, HostState.Dead);
         Look(HostState.Fail, HostState.Dead);
         Look(HostState.Dead, HostState.Free);

@@ -14,14 +14,14 @@ public sealed class GuestPausesTests
     {
         var (clock, noted) = (new ManualClock(), new NotedEvents());
         var pauses = new GuestPauses("g", clock, noted);
-        pauses.Saw(State("running"));
-        pauses.Saw(State("io-error", paused: true));
+        pauses.OnChanged(State("running"));
+        pauses.OnChanged(State("io-error", paused: true));
         clock.Pass(TimeSpan.FromSeconds(4));
-        pauses.Saw(State("io-error", paused: true));
+        pauses.OnChanged(State("io-error", paused: true));
         // Its monitor is lost for a moment: nobody knows how it is.
-        pauses.Saw(State("unknown", connected: false));
+        pauses.OnChanged(State("unknown", connected: false));
         clock.Pass(TimeSpan.FromSeconds(3));
-        pauses.Saw(State("running"));
+        pauses.OnChanged(State("running"));
 
         Assert.Equal([(EventKind.Paused, "g", null), (EventKind.Resumed, "g", 7.0)], noted.Events.Select(one => (one.Kind, one.Guest!, one.Seconds)));
     }
@@ -30,7 +30,7 @@ public sealed class GuestPausesTests
     public void A_guest_that_a_person_stopped_is_none_of_them()
     {
         var noted = new NotedEvents();
-        new GuestPauses("g", new ManualClock(), noted).Saw(State("paused"));
+        new GuestPauses("g", new ManualClock(), noted).OnChanged(State("paused"));
         Assert.Empty(noted.Events);
     }
 

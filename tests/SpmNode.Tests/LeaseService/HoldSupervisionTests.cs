@@ -182,6 +182,6 @@ public class HoldSupervisionTests
             Ended.TrySetResult(137);
         }
 
-        public void EndUnlessPutOff(TimeSpan at) => KilledAt = at;
+        public void ArmKillTimer(TimeSpan at) => KilledAt = at;
     }
 }

@@ -6,7 +6,7 @@ public class MeshStepTests
 {
     static readonly HostGeneration self = new(1, 4);
     static readonly Peer other = new(new HostGeneration(2, 7), "10.0.0.2", 8400);
-    static readonly MeshLook outside = new(self, null, null, MeshPlace.Outside, null, HasFounded: false, null);
+    static readonly MeshState outside = new(self, null, null, MeshPlace.Outside, null, HasFounded: false, null);
 
     [Fact]
     public void Only_the_holder_of_the_SPM_lease_founds()
@@ -31,11 +31,11 @@ public class MeshStepTests
     [Fact]
     public void Who_was_taken_off_or_stays_behind_in_another_mesh_begins_anew()
     {
-        Assert.IsType<MeshStep.BeginAnew>(MeshStep.Next(outside with { Place = MeshPlace.TakenOff }));
+        Assert.IsType<MeshStep.Restart>(MeshStep.Next(outside with { Place = MeshPlace.Removed }));
         var inside = outside with { Place = MeshPlace.Inside, Spm = other.HostGeneration, SpmPeer = other };
         Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside));
-        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayPatience - TimeSpan.FromMilliseconds(1) }));
-        Assert.IsType<MeshStep.BeginAnew>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayPatience }));
+        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayTimeout - TimeSpan.FromMilliseconds(1) }));
+        Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayTimeout }));
     }
 
     /// Random leases, deaths and cut links, one host after the other: never two founders under one lease, and one mesh when all of it is over.
@@ -95,7 +95,7 @@ public class MeshStepTests
         {
             var leader = all.Find(host => host.HostGeneration == spm);
             strayedSince = Mesh is not null && leader is not null && leader.Mesh != Mesh ? strayedSince ?? second : null;
-            switch (MeshStep.Next(new MeshLook(
+            switch (MeshStep.Next(new MeshState(
                 HostGeneration, spm, leader is null || leader == this ? null : leader.Peer,
                 Mesh is null ? MeshPlace.Outside : MeshPlace.Inside, asked, hasFounded,
                 strayedSince is { } since ? TimeSpan.FromSeconds(second - since) : null)))
@@ -108,7 +108,7 @@ public class MeshStepTests
                 case MeshStep.Join(var there):
                     asked = there;
                     break;
-                case MeshStep.BeginAnew:
+                case MeshStep.Restart:
                     BeginAnew(HostGeneration);
                     break;
             }

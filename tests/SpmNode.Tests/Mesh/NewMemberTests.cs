@@ -24,7 +24,7 @@ public sealed class NewMemberTests : IAsyncLifetime
         lun = await TestDomain.LunAsync();
         var listener = NodeHost.Listen("127.0.0.1:0");
         spm = await JoinAsync(lun, 1, $"http://{listener.LocalEndPoint}");
-        served = await ServedNode.StartAsync(node, new ApiDoors(members: spm.Keys), listener);
+        served = await ServedNode.StartAsync(node, new ApiServerOptions(members: spm.Keys), listener);
         await spm.PublishAsync();
         joiner = await JoinAsync(lun.OpenAgain(), 2, "http://127.0.0.1:1");
     }
@@ -38,7 +38,7 @@ public sealed class NewMemberTests : IAsyncLifetime
     [Fact]
     public async Task It_is_served_although_the_SPM_has_just_read_the_keys()
     {
-        await joiner.Directory.LookForAsync("127.0.0.1", new Uri(served.Url).Port);
+        await joiner.Directory.DiscoverAsync("127.0.0.1", new Uri(served.Url).Port);
         Assert.Null(await spm.Keys.FindAsync(joiner.Key.Certificate));
         await joiner.PublishAsync();
 

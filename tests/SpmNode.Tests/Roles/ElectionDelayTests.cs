@@ -42,10 +42,10 @@ public sealed class ElectionDelayTests
     {
         var t = TimeSpan.FromSeconds(ioTimeoutSeconds);
         var pace = new RolePace(t);
-        Assert.InRange(pace.Look, TimeSpan.FromSeconds(0.2), TimeSpan.FromSeconds(2));
-        Assert.True(pace.Look <= t / 5, "a released lease is taken much sooner than a dead host's");
+        Assert.InRange(pace.Poll, TimeSpan.FromSeconds(0.2), TimeSpan.FromSeconds(2));
+        Assert.True(pace.Poll <= t / 5, "a released lease is taken much sooner than a dead host's");
         Assert.True(pace.Records <= 2 * t, "a host that joined is known by its record when its first renewal shows it");
-        Assert.Equal(2 * pace.Look, pace.Deference);
+        Assert.Equal(2 * pace.Poll, pace.Deference);
     }
 
     [Fact]

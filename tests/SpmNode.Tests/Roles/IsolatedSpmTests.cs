@@ -28,12 +28,12 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
         await LeadAsync();
         if (maintenance)
         {
-            await UntilAsync(member.WishAsync(new HostPreferences(0, Maintenance: true)));
+            await UntilAsync(member.SetPreferencesAsync(new HostPreferences(0, Maintenance: true)));
         }
         var epoch = role.Term!.Fence.Epoch;
-        network.Now = new NetworkSight(Others: 2, Reached: 0, MostReachedElsewhere: 1);
+        network.Now = new NetworkView(Others: 2, Reached: 0, MostReachedElsewhere: 1);
         await UntilAsync(() => role.Term is null);
-        await UntilAsync(role.NextLook);
+        await UntilAsync(role.NextPoll);
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
         Assert.Contains("no longer SPM: this host reaches 0 of 2 other hosts over the network, and another host reaches 1", log);
         Assert.Contains(role.Problems, problem => problem.Contains("Check this host's network", StringComparison.Ordinal));
@@ -74,8 +74,8 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
         return holds();
     });
 
-    sealed class Sight : INetworkSight
+    sealed class Sight : INetworkView
     {
-        public NetworkSight? Now { get; set; }
+        public NetworkView? Now { get; set; }
     }
 }

@@ -5,8 +5,8 @@ namespace OvirtSpm.SpmNode.Tests.Roles;
 /// R32, without a pool: what an SPM makes of a network that fails.
 public sealed class IsolationTests
 {
-    static readonly NetworkSight whole = new(Others: 4, Reached: 4, MostReachedElsewhere: 4);
-    static readonly NetworkSight alone = new(Others: 4, Reached: 0, MostReachedElsewhere: 3);
+    static readonly NetworkView whole = new(Others: 4, Reached: 4, MostReachedElsewhere: 4);
+    static readonly NetworkView alone = new(Others: 4, Reached: 0, MostReachedElsewhere: 3);
 
     readonly Isolation isolation = new();
     TimeSpan now = TimeSpan.FromDays(30);
@@ -35,7 +35,7 @@ public sealed class IsolationTests
     [InlineData(0, 0, 0)]
     public void An_SPM_keeps_the_role_where_nobody_does_better_or_half_are_reached(int others, int reached, int elsewhere)
     {
-        Look(new NetworkSight(others, reached, elsewhere), 600);
+        Look(new NetworkView(others, reached, elsewhere), 600);
         Assert.Null(isolation.WhyStepDown(now));
         Assert.False(isolation.IsCutOff);
         Look(null, 600);
@@ -82,20 +82,20 @@ public sealed class IsolationTests
     public void A_host_is_well_again_a_minute_after_its_network()
     {
         Look(whole, 1);
-        Assert.True(isolation.IsWell(now));
+        Assert.True(isolation.IsStable(now));
         Look(alone, 1);
         Assert.True(isolation.IsCutOff);
         Look(whole, 59);
-        Assert.False(isolation.IsWell(now));
+        Assert.False(isolation.IsStable(now));
         Look(whole, 2);
-        Assert.True(isolation.IsWell(now));
+        Assert.True(isolation.IsStable(now));
     }
 
-    void Look(NetworkSight? sight, int seconds)
+    void Look(NetworkView? sight, int seconds)
     {
         for (var second = 0; second < seconds; second++)
         {
-            isolation.Look(now += TimeSpan.FromSeconds(1), sight);
+            isolation.Update(now += TimeSpan.FromSeconds(1), sight);
         }
     }
 }

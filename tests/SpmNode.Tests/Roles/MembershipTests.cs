@@ -33,7 +33,7 @@ public sealed class MembershipTests
         var first = await MemberAsync(lun, 1, "a");
         await JoinAsync(first);
         await JoinAsync(await MemberAsync(lun.OpenAgain(), 2, "b"));
-        Assert.Empty(await first.StrangersOnDiskAsync());
+        Assert.Empty(await first.ForeignHostsOnDiskAsync());
     }
 
     [Fact]
@@ -126,8 +126,8 @@ public sealed class MembershipTests
         }
         await clock.PassAsync(first, TimeSpan.FromSeconds(3));
         Assert.True(first.Keeper.Hosts.Find(2)!.Value.State is HostState.Live or HostState.Unknown);
-        Assert.Equal([3], first.Strangers());
-        Assert.Equal([3], (await first.StrangersOnDiskAsync()).Select(holder => holder.HostId));
+        Assert.Equal([3], first.ForeignHosts());
+        Assert.Equal([3], (await first.ForeignHostsOnDiskAsync()).Select(holder => holder.HostId));
     }
 
     /// Whoever stops a node must get its host id back, also when the node was just reaching for the lease.
@@ -187,7 +187,7 @@ public sealed class MembershipTests
         var lun = await TestDomain.LunAsync();
         var member = await MemberAsync(lun, 1, "a");
         await JoinAsync(member);
-        await member.WishAsync(new HostPreferences(0, Maintenance: true));
+        await member.SetPreferencesAsync(new HostPreferences(0, Maintenance: true));
         var domain = await PoolDomain.OpenAsync(lun);
         var forgotten = new ResourceLease(
             domain.Leases, domain.SpmLeaseOffset, domain.Geometry, domain.Lockspace, IControlArea.SpmResource, member.Keeper!, clock,
@@ -231,19 +231,19 @@ public sealed class MembershipTests
     {
         var lun = await TestDomain.LunAsync();
         var member = await MemberAsync(lun, 1, "a");
-        await Assert.ThrowsAsync<Refusal>(() => member.WishAsync(new HostPreferences(7, true)));
+        await Assert.ThrowsAsync<Refusal>(() => member.SetPreferencesAsync(new HostPreferences(7, true)));
         await JoinAsync(member);
-        await member.WishAsync(new HostPreferences(7, true));
+        await member.SetPreferencesAsync(new HostPreferences(7, true));
         Assert.Equal((7, true), (member.RecordOf(1, 1)!.Preference, member.RecordOf(1, 1)!.Maintenance));
         await DriveAsync(member.LeaveAsync());
         var again = await MemberAsync(lun, 1, "a");
         await JoinAsync(again);
-        Assert.Equal(new HostPreferences(7, true), again.Wishes);
+        Assert.Equal(new HostPreferences(7, true), again.Preferences);
         await DriveAsync(again.LeaveAsync());
         var other = new Membership(
             await PoolDomain.OpenAsync(lun), Identity(1, "a", Guid.NewGuid(), "/state/1"), again.Timing, clock, new TestChoice());
         await JoinAsync(other);
-        Assert.Equal(default, other.Wishes);
+        Assert.Equal(default, other.Preferences);
     }
 
     /// R30: it has the original's machine id, name and state. It took the host id, and cleared the map of a machine whose guests were writing.

@@ -11,10 +11,10 @@ public sealed class NetworkReportsTests
     public void A_host_says_at_once_that_it_reaches_fewer_and_again_and_again_while_somebody_is_missed()
     {
         Assert.True(reports.IsDue(Seconds(0), 0, isWhole: true));
-        reports.Said(Seconds(0), 4);
+        reports.Published(Seconds(0), 4);
         Assert.False(reports.IsDue(Seconds(600), 4, isWhole: true));
         Assert.True(reports.IsDue(Seconds(600), 3, isWhole: false));
-        reports.Said(Seconds(600), 3);
+        reports.Published(Seconds(600), 3);
         Assert.False(reports.IsDue(Seconds(602), 3, isWhole: false));
         Assert.False(reports.IsDue(Seconds(602), 4, isWhole: true));
         Assert.True(reports.IsDue(Seconds(603), 3, isWhole: false));
@@ -42,12 +42,12 @@ public sealed class NetworkReportsTests
     {
         var just = TimeSpan.FromSeconds(1);
         Assert.Equal(
-            new NetworkSight(3, 2, 1),
-            NetworkSight.Of([new(true, MayLead: false, 3, just), new(true, true, 1, just), new(false, true, 2, NetworkSight.BelievedFor)]));
-        Assert.Equal(new NetworkSight(0, 0, 0), NetworkSight.Of([]));
+            new NetworkView(3, 2, 1),
+            NetworkView.Of([new(true, MayLead: false, 3, just), new(true, true, 1, just), new(false, true, 2, NetworkView.MaxReportAge)]));
+        Assert.Equal(new NetworkView(0, 0, 0), NetworkView.Of([]));
     }
 
-    int Elsewhere(TimeSpan now) => NetworkSight.Of([reports.Of(now, 2, isReached: false, mayLead: true)]).MostReachedElsewhere;
+    int Elsewhere(TimeSpan now) => NetworkView.Of([reports.Of(now, 2, isReached: false, mayLead: true)]).MostReachedElsewhere;
 
     static TimeSpan Seconds(int seconds) => TimeSpan.FromSeconds(seconds);
 }

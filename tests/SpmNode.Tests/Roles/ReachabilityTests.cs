@@ -23,20 +23,20 @@ public sealed class ReachabilityTests
         // A second node on this machine is reached.
         await clock.JoinAsync((MemoryLun)lun.OpenAgain(), 2, "beside");
         await clock.PassAsync(own, TimeSpan.FromSeconds(6));
-        await reach.LookAsync();
+        await reach.CheckAsync();
         Assert.Empty(log);
 
         var elsewhere = await clock.JoinAsync(
             await PoolDomain.OpenAsync(lun.OpenAgain()), new HostIdentity(3, "two", "/3", Guid.NewGuid(), Guid.NewGuid(), "http://192.0.2.2:7400", "test"));
         await clock.PassAsync(own, TimeSpan.FromSeconds(3));
-        await reach.LookAsync();
-        await reach.LookAsync();
+        await reach.CheckAsync();
+        await reach.CheckAsync();
         Assert.Contains("--listen ADDRESS:7400", reach.Problem, StringComparison.Ordinal);
         Assert.StartsWith("WARNING: 'two' (host id 3) is another machine", Assert.Single(log), StringComparison.Ordinal);
 
         await clock.DriveAsync(elsewhere.LeaveAsync());
         await clock.PassAsync(own, TimeSpan.FromSeconds(3));
-        await reach.LookAsync();
+        await reach.CheckAsync();
         Assert.Null(reach.Problem);
         Assert.Equal(2, log.Count);
     }

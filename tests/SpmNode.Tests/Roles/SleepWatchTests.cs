@@ -141,7 +141,7 @@ public sealed class SleepWatchTests : IAsyncDisposable
 
         public Task InhibitAsync(CancellationToken stop) => Task.FromResult(Note("inhibited"));
 
-        public void LetGo() => Note("let go");
+        public void Release() => Note("let go");
 
         public async Task<bool> NextAsync(CancellationToken stop) => await signals.Reader.ReadAsync(stop) switch
         {

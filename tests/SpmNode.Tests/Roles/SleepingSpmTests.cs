@@ -30,10 +30,10 @@ public sealed class SleepingSpmTests : IAsyncDisposable
         // At the first look it would take the free lease.
         for (var looks = 0; looks < 5; looks++)
         {
-            await UntilAsync(role.NextLook);
+            await UntilAsync(role.NextPoll);
         }
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
-        Assert.Equal("its machine is going to sleep", (await role.HearAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
+        Assert.Equal("its machine is going to sleep", (await role.HandleNoticeAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
         gate.Open();
         await UntilAsync(() => role.Term is not null);
     }
@@ -121,7 +121,7 @@ public sealed class SleepingSpmTests : IAsyncDisposable
             }
         }
 
-        public async Task<HandOverNoticeReply> TellAsync(string url, HandOverNotice notice)
+        public async Task<HandOverNoticeReply> NotifyAsync(string url, HandOverNotice notice)
         {
             lock (stages)
             {

@@ -11,7 +11,7 @@ public sealed class LiveReadingsTests
     readonly PagePool pool = new();
     readonly LiveReadings readings;
 
-    public LiveReadingsTests() => readings = new LiveReadings(new NodeSight(pool.Node, pool), clock);
+    public LiveReadingsTests() => readings = new LiveReadings(new NodeWebSource(pool.Node, pool), clock);
 
     int VolumesRead
     {
@@ -47,7 +47,7 @@ public sealed class LiveReadingsTests
     public async Task One_reading_serves_all_who_look_and_nobody_costs_nothing()
     {
         Assert.Equal(0, VolumesRead);
-        var lookers = Enumerable.Range(0, 20).Select(_ => readings.Look()).ToList();
+        var lookers = Enumerable.Range(0, 20).Select(_ => readings.Subscribe()).ToList();
         await AllWaitAsync();
         Assert.Equal(1, VolumesRead);
         Assert.Equal(2, pool.OthersAsked);
@@ -69,10 +69,10 @@ public sealed class LiveReadingsTests
     {
         for (var before = 0; before < 5; before++)
         {
-            using var _ = readings.Look();
+            using var _ = readings.Subscribe();
             await AllWaitAsync(before);
         }
-        using var last = readings.Look();
+        using var last = readings.Subscribe();
         await AllWaitAsync(5);
         Assert.Equal(1, VolumesRead);
         clock.Pass(TimeSpan.FromSeconds(5));
@@ -84,7 +84,7 @@ public sealed class LiveReadingsTests
     {
         pool.Hosts[1].Reached = false;
         pool.Hosts[2].Warnings.Add(new("care", "2 of 4 paths failed"));
-        using var looking = readings.Look();
+        using var looking = readings.Subscribe();
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains("""{"text":"2 of 4 paths failed","level":"care","hosts":["hostc"]}""", StringComparison.Ordinal)
@@ -95,7 +95,7 @@ public sealed class LiveReadingsTests
     public async Task What_cannot_be_read_is_a_warning_and_the_rest_goes_on()
     {
         pool.Node.Volumes = () => throw new IOException("the LUN does not answer");
-        using var looking = readings.Look();
+        using var looking = readings.Subscribe();
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains(
@@ -105,8 +105,8 @@ public sealed class LiveReadingsTests
     [Fact]
     public async Task While_the_LUN_does_not_answer_this_host_is_shown_and_the_page_says_why()
     {
-        var silent = new LiveReadings(new SilentLun(new NodeSight(pool.Node, pool)), clock);
-        using var looking = silent.Look();
+        var silent = new LiveReadings(new SilentLun(new NodeWebSource(pool.Node, pool)), clock);
+        using var looking = silent.Subscribe();
         await AsyncWait.UntilAsync(() => clock.Timers == 4);
         Assert.Null(silent.Rows.Since(0).Text);
         clock.Pass(TimeSpan.FromSeconds(3));
@@ -122,7 +122,7 @@ public sealed class LiveReadingsTests
     /// <param name="left">How often everybody has left: each time something waits to forget the rows.</param>
     Task AllWaitAsync(int left = 0) => AsyncWait.UntilAsync(() => clock.Timers == 6 + left);
 
-    sealed class SilentLun(IPoolSight node) : IPoolSight
+    sealed class SilentLun(IWebSource node) : IWebSource
     {
         public Task<IReadOnlyList<HostReply>> HostsAsync() => Never<IReadOnlyList<HostReply>>();
 
@@ -130,9 +130,9 @@ public sealed class LiveReadingsTests
 
         public Task<IReadOnlyList<PoolEvent>> EventsAsync() => Never<IReadOnlyList<PoolEvent>>();
 
-        public HostLook Own() => node.Own();
+        public HostReport Own() => node.Own();
 
-        public Task<HostLook?> AskAsync(HostReply host) => node.AskAsync(host);
+        public Task<HostReport?> AskAsync(HostReply host) => node.AskAsync(host);
 
         static Task<T> Never<T>() => new TaskCompletionSource<T>().Task;
     }

@@ -60,11 +60,11 @@ sealed class PagePool : IOtherHosts
             host.Id, host.Name, host.State, 1, $"http://192.0.2.{host.Id}:7400", host.Id == Leader ? "spm" : "hsm", host.Since, "device", "1.4.0", 0, host.Maintenance, "node", host.Id == 1 ? null : host.Reached, "only")),
     ];
 
-    public Task<HostLook> AskAsync(string url)
+    public Task<HostReport> AskAsync(string url)
     {
         Interlocked.Increment(ref othersAsked);
         var host = Hosts.Single(host => url == $"http://192.0.2.{host.Id}:7400");
-        return host.State == "live" && host.Reached ? Task.FromResult(new HostLook(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
+        return host.State == "live" && host.Reached ? Task.FromResult(new HostReport(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
             : throw Refusal.Unavailable($"no answer from {url}: Connection refused. Is the node running there?");
     }
 

@@ -52,12 +52,12 @@ sealed class NbdClient : IAsyncDisposable
     /// <param name="withMap">Negotiate block status, if the server supports it.</param>
     /// <param name="context">The meta context for block status; null for <c>base:allocation</c>.</param>
     /// <inheritdoc cref="ConnectAsync(string, string, CancellationToken)"/>
-    public static async Task<NbdClient> ConnectAsync(EndPoint place, string name, string export, bool withMap, CancellationToken stop, string? context = null)
+    public static async Task<NbdClient> ConnectAsync(EndPoint endpoint, string name, string export, bool withMap, CancellationToken stop, string? context = null)
     {
-        var socket = place is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
+        var socket = endpoint is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
         try
         {
-            await socket.ConnectAsync(place, stop);
+            await socket.ConnectAsync(endpoint, stop);
             var stream = new NetworkStream(socket, ownsSocket: true);
             var client = new NbdClient(socket, stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop, context));
             client.receiving = client.ReceiveAsync();
@@ -124,12 +124,12 @@ sealed class NbdClient : IAsyncDisposable
         }
         if (Volatile.Read(ref ended) is null)
         {
-            var farewell = new byte[RequestBytes];
-            Format(farewell, Disconnect, 0, 0, 0);
+            var disconnect = new byte[RequestBytes];
+            Format(disconnect, Disconnect, 0, 0, 0);
             await sending.WaitAsync();
             try
             {
-                await stream.WriteAsync(farewell);
+                await stream.WriteAsync(disconnect);
             }
             catch (IOException)
             {

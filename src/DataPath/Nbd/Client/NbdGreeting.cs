@@ -29,7 +29,7 @@ static class NbdGreeting
     const int LargestBlock = 64 * 1024;
 
     /// <summary>The request size that the protocol lets a client assume if the server advertises no limit.</summary>
-    const uint UsualLargest = 32 << 20;
+    const uint DefaultMaxBytes = 32 << 20;
 
     const int LongestReply = 64 * 1024, MostReplies = 64;
 
@@ -58,9 +58,9 @@ static class NbdGreeting
             throw new IOException($"the NBD server refused export '{export}': error {last & ~ErrorBit} {Encoding.UTF8.GetString(why)}");
         }
         var size = InfoOf(replies, Export) ?? throw new IOException($"the NBD server opened '{export}' without reporting its size");
-        var block = InfoOf(replies, BlockSize) is { } told ? BinaryPrimitives.ReadUInt32BigEndian(told.AsSpan(2)) : 1;
+        var block = InfoOf(replies, BlockSize) is { } sizes ? BinaryPrimitives.ReadUInt32BigEndian(sizes.AsSpan(2)) : 1;
         var largest = InfoOf(replies, BlockSize) is { Length: >= 14 } limits
-            ? Math.Min(BinaryPrimitives.ReadUInt32BigEndian(limits.AsSpan(10)), UsualLargest) : UsualLargest;
+            ? Math.Min(BinaryPrimitives.ReadUInt32BigEndian(limits.AsSpan(10)), DefaultMaxBytes) : DefaultMaxBytes;
         return block is > 0 and <= LargestBlock
             ? new NbdTerms(
                 BinaryPrimitives.ReadInt64BigEndian(size.AsSpan(2)), hasMap, (int)block, (int)Math.Max(block, largest / block * block))

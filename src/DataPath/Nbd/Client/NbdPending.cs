@@ -28,7 +28,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
 
     readonly List<NbdExtent> extents = [];
     uint error;
-    int came;
+    int receivedBytes;
 
     public Memory<byte> Target => target;
 
@@ -55,9 +55,9 @@ sealed class NbdPending(long offset, Memory<byte> target)
         {
             return false;
         }
-        if (error == 0 && came < target.Length)
+        if (error == 0 && receivedBytes < target.Length)
         {
-            throw new IOException($"the NBD server sent {came} of {target.Length} bytes at {offset}");
+            throw new IOException($"the NBD server sent {receivedBytes} of {target.Length} bytes at {offset}");
         }
         Answer.TrySetResult(error);
         return true;
@@ -78,8 +78,8 @@ sealed class NbdPending(long offset, Memory<byte> target)
                     extents.Add(new NbdExtent(BinaryPrimitives.ReadUInt32BigEndian(rest), (NbdAllocation)BinaryPrimitives.ReadUInt32BigEndian(rest[4..])));
                 }
                 break;
-            case >= ErrorBit when payload.Length >= 4 && BinaryPrimitives.ReadUInt32BigEndian(payload) is > 0 and var told:
-                error = told;
+            case >= ErrorBit when payload.Length >= 4 && BinaryPrimitives.ReadUInt32BigEndian(payload) is > 0 and var code:
+                error = code;
                 break;
             default:
                 throw Malformed(type, (uint)payload.Length);
@@ -93,7 +93,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
         {
             throw new IOException($"the NBD server sent {length} bytes at {at} that were not requested");
         }
-        came += (int)length;
+        receivedBytes += (int)length;
         return target.Slice((int)(at - offset), (int)length);
     }
 

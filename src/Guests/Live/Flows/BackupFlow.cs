@@ -8,7 +8,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     const string Changed = "changed";
 
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(3);
 
     ReserveWatch Reserve => field ??= new(Host.Volumes.SpaceAsync, Host.Clock);
 
@@ -31,14 +31,14 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             var scratch = guest.Admit(await Host.Volumes.OpenAsync(layers[number].Volume, route), isKnown: false);
             await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(scratch, NameOf(number), disk.Image.Node));
         }
-        guest.Watch.LookNow();
+        guest.Watch.PollNow();
         var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number]));
         await Quiescence.RunAsync(Host, Work, await guest.ControlAsync(), quiesce, () => guest.Orders.TransactAsync(actions));
         foreach (var (number, disk) in disks.Index())
         {
             await guest.Orders.RunAsync("block-export-add", new { Type = "nbd", Id = NameOf(number), NodeName = NameOf(number), disk.Top.Name, Bitmaps = bases[number] is null ? null : new[] { Changed } });
         }
-        Work.Told = Work.Told with
+        Work.Status = Work.Status with
         {
             Exports = [.. disks.Zip(bases, (disk, since) => new BackupExport(
                 disk.Top.Name, $"{disk.Top.Slot!.Image}", disk.Top.Alias, disk.Image.SizeBytes, socket, since is null ? null : $"qemu:dirty-bitmap:{Changed}", since?.Task))],
@@ -46,7 +46,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         await AwaitReaderAsync(guest, disks.Count, backup.IdleSeconds);
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         // Remove the exports first: without its job, an export would expose the guest's new writes.
         await RemoveAllAsync(async () => (await guest.GraphAsync()).Exports, id => guest.Orders.TryAsync("block-export-del", new { Id = id, Mode = "hard" }));
@@ -74,7 +74,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <returns>Null for a full backup.</returns>
     static Checkpoint? BaseOf(LiveDisk disk, string? since, string? task)
     {
-        var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsWhole).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
+        var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsComplete).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
         var called = disk.Top.Alias ?? disk.Top.Name;
         return since is null ? whole.Find(one => one.Task == task) : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
             $"checkpoint '{since}' of disk '{called}' was lost or never existed. Create a full backup: omit --since. "
@@ -104,7 +104,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             // QEMU would delete the file. A stale socket from a killed QEMU has length 0, and may be replaced.
             throw Refusal.Conflict($"{socket} is a file, and the backup's socket would replace it. Move it elsewhere.");
         }
-        Work.Keep(Work.Note with { HasStarted = true });
+        Work.Save(Work.Note with { HasStarted = true });
         try
         {
             await guest.Orders.RunAsync("nbd-server-start", new { Addr = new { Type = "unix", Data = new { Path = socket } } });
@@ -112,7 +112,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         catch (QmpCommandException refused)
         {
-            Work.Remember(Work.Note with { HasStarted = false });
+            Work.SaveBestEffort(Work.Note with { HasStarted = false });
             throw Refusal.Conflict(
                 $"{refused.Message}. QEMU has only one NBD server: if another program started it, specify its socket with --socket.");
         }
@@ -120,7 +120,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     async Task AwaitReaderAsync(LiveGuest guest, int jobs, double idleSeconds)
     {
-        for (var ran = Work.AskedAt = Host.Clock.GetTimestamp(); !Work.IsCancelled; await Host.PauseAsync(LookInterval))
+        for (var ran = Work.PolledAt = Host.Clock.GetTimestamp(); !Work.IsCancelled; await Host.PauseAsync(PollInterval))
         {
             // Read the flag before querying the jobs: the client's data is consistent only if the jobs are still running afterwards.
             var isRead = Work.IsFinished;
@@ -130,7 +130,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             }
             if (isRead)
             {
-                Work.Remember(Work.Note with { IsDone = true });
+                Work.SaveBestEffort(Work.Note with { IsDone = true });
                 return;
             }
             await RequireRoomAsync("backup aborted");
@@ -140,7 +140,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 throw Refusal.NoSpace(
                     "backup aborted: the guest is paused on a storage error. Its scratch volume may have filled the pool.");
             }
-            if (Host.Clock.GetElapsedTime(Work.AskedAt).TotalSeconds > idleSeconds)
+            if (Host.Clock.GetElapsedTime(Work.PolledAt).TotalSeconds > idleSeconds)
             {
                 throw Refusal.Unavailable($"backup aborted: no client has polled it for {idleSeconds:0} s.");
             }
@@ -162,7 +162,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         while ((await list()).Where(IsOurs).ToList() is { Count: > 0 } left)
         {
             await Task.WhenAll(left.Select(remove));
-            await Host.PauseAsync(LookInterval);
+            await Host.PauseAsync(PollInterval);
         }
     }
 

@@ -44,14 +44,14 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <summary>
     /// After the job is gone, makes the commit decision match the chain that the guest uses, and resumes the guest if this task paused it.
     /// </summary>
-    protected async Task AgreeAsync(LiveGuest guest, VolumeInfo marked, bool hasSwitched)
+    protected async Task ReconcileAsync(LiveGuest guest, VolumeInfo marked, bool hasSwitched)
     {
         if (!hasSwitched)
         {
             await RetractAsync(guest);
             if (Work.GivesUp && Work.Note.Ending == LiveEnding.Settled)
             {
-                Work.Remember(Work.Note with { Ending = LiveEnding.GivenUp });
+                Work.SaveBestEffort(Work.Note with { Ending = LiveEnding.GivenUp });
             }
         }
         else if (!await Host.IsDecidedAsync(Work))
@@ -67,9 +67,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (Work.Note.MustContinue && await guest.Orders.RunStatusAsync() == "paused")
         {
             await (await guest.ControlAsync()).SetRunningAsync(true);
-            TellPause();
+            ReportPause();
         }
-        Work.Remember(Work.Note with { MustContinue = false });
+        Work.SaveBestEffort(Work.Note with { MustContinue = false });
     }
 
     /// <returns>The delay before the next poll.</returns>
@@ -77,14 +77,14 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         switch (job.Status)
         {
-            case "concluded" when control.WaitsForVerdict:
+            case "concluded" when control.WaitsForDecision:
                 if (job.Error is { } error && !Work.IsCancelled)
                 {
                     Work.Failure = Refusal.Unavailable($"QEMU's job failed: {error}.");
                 }
                 await guest.Orders.RunAsync("job-dismiss", new { job.Id });
                 return TimeSpan.Zero;
-            case "pending" when control.WaitsForVerdict:
+            case "pending" when control.WaitsForDecision:
                 await SwitchAsync(guest, control, job, marked);
                 return TimeSpan.Zero;
             case "concluded" or "pending" or "waiting" or "aborting":
@@ -92,7 +92,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             case var _ when Work.GivesUp:
                 await RetractAsync(guest);
                 // libvirt cannot cancel a paused job.
-                await (job.Status == "paused" && !control.WaitsForVerdict ? ResumeAsync(guest, job) : Task.CompletedTask);
+                await (job.Status == "paused" && !control.WaitsForDecision ? ResumeAsync(guest, job) : Task.CompletedTask);
                 await control.CancelAsync(job);
                 return Slow;
             case "running" or "paused" when reserve is not null && await reserve.ShortageAsync() is { } shortage:
@@ -107,7 +107,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                     ? "the copy is out of space. The guest keeps running. Free up space in the pool, or cancel the task."
                     : "the copy hit a read or write error and is being retried.");
                 await (job.IoStatus == "nospace" ? MakeRoomAsync() : Task.CompletedTask);
-                guest.Watch.LookNow();
+                guest.Watch.PollNow();
                 await Host.PauseAsync(ResumeAfter);
                 await ResumeAsync(guest, job);
                 return ResumeAfter;
@@ -116,7 +116,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 return Fast;
             case "ready":
                 Work.Waits(Host.WhyNoSwitch([marked.Uuid, marked.Parent]));
-                return Work.Told.Waits is null ? await CompleteAsync(guest, control, job, marked) : Slow;
+                return Work.Status.Waits is null ? await CompleteAsync(guest, control, job, marked) : Slow;
             default:
                 Work.Waits(null);
                 return Slow;
@@ -133,9 +133,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         // Lift the speed limit, because the guest waits while the rest is copied.
         await guest.Orders.TryAsync("block-job-set-speed", new { Device = job.Id, Speed = 0 });
         writesWaitSince = Host.Clock.GetTimestamp();
-        if (!control.WaitsForVerdict)
+        if (!control.WaitsForDecision)
         {
-            Work.Keep(Work.Note with { MustContinue = Work.Note.MustContinue || await guest.Orders.RunStatusAsync() == "running" });
+            Work.Save(Work.Note with { MustContinue = Work.Note.MustContinue || await guest.Orders.RunStatusAsync() == "running" });
             await control.SetRunningAsync(false);
             if (!await CatchUpAsync(guest, job, TargetOf(guest, graph, marked)) || !await ConfirmAsync(guest, marked))
             {
@@ -204,11 +204,11 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             return;
         }
         await guest.Orders.TryAsync("job-finalize", new { job.Id });
-        TellPause();
+        ReportPause();
     }
 
     OpenImage TargetOf(LiveGuest guest, BlockGraph graph, VolumeInfo marked) => graph.Images.FirstOrDefault(image => IsTarget(guest, image, marked))
         ?? throw Refusal.Conflict($"the target of the copy is no longer active for guest '{guest.Name}'.");
 
-    void TellPause() => Work.Told = Work.Told with { PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+    void ReportPause() => Work.Status = Work.Status with { PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
 }

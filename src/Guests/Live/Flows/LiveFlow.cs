@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// The volumes that carry the task's mark; empty before the SPM has written it and after the SPM has removed it.
 /// </param>
 /// <param name="All">All volumes of the pool.</param>
-sealed record PoolLook(IReadOnlyList<VolumeInfo> Marked, IReadOnlyList<VolumeInfo> All);
+sealed record TaskVolumes(IReadOnlyList<VolumeInfo> Marked, IReadOnlyList<VolumeInfo> All);
 
 /// <summary>
 /// One kind of live operation. It is started once; settling, which completes or rolls it back, is repeated until it succeeds, even across
@@ -47,10 +47,10 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
     /// <summary>
     /// Reconciles QEMU, the commit decision and this host's activations from their current state, wherever the task was interrupted.
     /// </summary>
-    public abstract Task SettleAsync(LiveGuest guest, PoolLook pool);
+    public abstract Task SettleAsync(LiveGuest guest, TaskVolumes pool);
 
     /// <summary>Runs instead of <see cref="SettleAsync"/> if the guest has exited, after its marked disks have been deactivated.</summary>
-    public virtual Task AbandonAsync(PoolLook pool) => Task.CompletedTask;
+    public virtual Task AbandonAsync(TaskVolumes pool) => Task.CompletedTask;
 
     /// <summary>Returns the result of a successful task, after it has settled.</summary>
     public virtual Task<VolumeReply> ResultAsync() => host.Node().AskAsync(new GetVolumeRequest($"{task.Note.Result ?? task.Note.Disks[0]}"));

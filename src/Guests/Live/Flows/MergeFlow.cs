@@ -27,7 +27,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             var (from, into) = merge.Pull ? (parent, upper) : (upper, parent);
             await new CopyEstimate(Host, guest, disk).RequireMergeAsync(from, into, merge.Pull);
         }
-        Work.Keep(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
+        Work.Save(Work.Note with { Result = merge.Pull ? upper.Uuid : upper.Parent, Ending = LiveEnding.Untouched });
         await Host.AskSpmAsync(Work, new LiveStep.Join(upper.Uuid, merge.Pull, DeletesSnapshot: merge.SnapshotName is not null));
 
         // Check for other users only now: once the mark is written, these volumes cannot be activated.
@@ -41,25 +41,25 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         // A commit writes the header of the volume above, too.
         foreach (var written in new[] { target, merge.Pull || depth == 0 ? disk.Top : disk.Volumes[depth - 1] }.Where(volume => volume != disk.Top))
         {
-            await Host.Volumes.TurnAsync(written.Uuid, LayerUse.Target);
+            await Host.Volumes.SetUseAsync(written.Uuid, LayerUse.Target);
         }
         var control = await guest.ControlAsync();
-        await Host.AwaitCalmAsync([disk.Top.Uuid]);
-        Work.Keep(Work.Note with { Ending = LiveEnding.Settled });
+        await Host.AwaitSwitchableAsync([disk.Top.Uuid]);
+        Work.Save(Work.Note with { Ending = LiveEnding.Settled });
         try
         {
             await (merge.Pull ? control.PullAsync(Work, disk, depth, merge.BytesPerSecond) : control.CommitAsync(Work, disk, depth, merge.BytesPerSecond));
         }
         catch (QmpCommandException)
         {
-            Work.Remember(Work.Note with { Ending = LiveEnding.Untouched });
+            Work.SaveBestEffort(Work.Note with { Ending = LiveEnding.Untouched });
             throw;
         }
-        Work.Remember(Work.Note with { HasStarted = true });
-        guest.Watch.LookNow();
+        Work.SaveBestEffort(Work.Note with { HasStarted = true });
+        guest.Watch.PollNow();
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         if (pool.Marked is not [var upper])
         {
@@ -80,7 +80,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             Work.Failure = Refusal.Unavailable("QEMU's job stopped before the merge was complete.");
         }
-        await AgreeAsync(guest, upper, hasSwitched);
+        await ReconcileAsync(guest, upper, hasSwitched);
         if (hasSwitched)
         {
             await guest.DropAsync(goes);
@@ -88,7 +88,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         else if (!pulls && Work.Note.Ending != LiveEnding.Untouched)
         {
-            TellHalfMerged(Work.GivesUp ? "Repeat the command to finish the merge." : "The merge resumes automatically.");
+            ReportPartialMerge(Work.GivesUp ? "Repeat the command to finish the merge." : "The merge resumes automatically.");
         }
         if (Work.Note.Job is not null && chain is not null)
         {
@@ -97,15 +97,15 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         foreach (var volume in LiveMarks.Involved(upper, pool.All).Where(volume => Host.Find(volume.Uuid) is { ReadOnly: false }))
         {
             var isTop = SnapshotList.Above(volume, pool.All).All(above => hasSwitched && above.Uuid == goes);
-            await Host.Volumes.TurnAsync(volume.Uuid, isTop ? LayerUse.Top : LayerUse.Below);
+            await Host.Volumes.SetUseAsync(volume.Uuid, isTop ? LayerUse.Top : LayerUse.Below);
         }
     }
 
-    public override Task AbandonAsync(PoolLook pool)
+    public override Task AbandonAsync(TaskVolumes pool)
     {
         if (!Work.Note.IsDone && pool.Marked is [{ Mark.Kind: LiveKind.Commit }])
         {
-            TellHalfMerged("The merge resumes when a watched guest uses the disk again, or when you repeat the command.");
+            ReportPartialMerge("The merge resumes when a watched guest uses the disk again, or when you repeat the command.");
         }
         return Task.CompletedTask;
     }
@@ -125,6 +125,6 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
     }
 
-    void TellHalfMerged(string next) => Work.Told = Work.Told with { Remark =
+    void ReportPartialMerge(string next) => Work.Status = Work.Status with { Remark =
         $"The disk is intact, and its snapshot is partially merged. {next}" };
 }

@@ -5,7 +5,7 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// </summary>
 sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(10), SourceInterval = TimeSpan.FromMilliseconds(500);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10), SourceInterval = TimeSpan.FromMilliseconds(500);
 
     long? arrivedAt;
 
@@ -27,7 +27,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             {
                 throw Refusal.Conflict($"guest '{guest.Name}' is not the target of a migration: its QEMU is {status}.");
             }
-            Work.Keep(Work.Note with { IsForeign = true });
+            Work.Save(Work.Note with { IsForeign = true });
             return;
         }
         // Other URI schemes would let the caller make QEMU run programs or write files.
@@ -54,7 +54,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             throw Refusal.Invalid($"{refused.Message}. --via needs an address of the new host and a free port. The guest keeps running, "
                 + "and the new QEMU is still waiting.");
         }
-        Work.Keep(Work.Note with { HasStarted = true, MustContinue = runs });
+        Work.Save(Work.Note with { HasStarted = true, MustContinue = runs });
         DiagnosticLog.Migration.Debug($"QEMU listens on {via}; asking the source to send the guest");
         await source.AskPeerAsync(new PeerStep.Send(Disks, via));
     }
@@ -79,7 +79,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         bool GaveUpBeforeArrival() => Work.GivesUp && arrivedAt is null && Waiting.Count > 0;
         if (Work.Note.IsForeign ? GaveUpBeforeArrival() : !Work.Note.HasStarted)
@@ -99,17 +99,17 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await ActivateNodesAsync(guest);
         }
-        Work.Told = Work.Told with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
-        Work.Remember(Work.Note with { IsDone = true, MustContinue = false });
+        Work.Status = Work.Status with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+        Work.SaveBestEffort(Work.Note with { IsDone = true, MustContinue = false });
     }
 
-    public override async Task AbandonAsync(PoolLook pool)
+    public override async Task AbandonAsync(TaskVolumes pool)
     {
         if (Work.Note.HasStarted && !Work.Note.IsDone && await SourceAsync() is { } source)
         {
             DiagnosticLog.Migration.Debug($"QEMU has exited; asking {source.Address} to keep the guest");
             await source.AskPeerAsync(new PeerStep.Abort(Disks, Work.Note.MustContinue));
-            Work.Told = Work.Told with { Remark = "The guest stays on the source host." };
+            Work.Status = Work.Status with { Remark = "The guest stays on the source host." };
         }
         else if (Work.Note is { HasStarted: true, IsDone: false })
         {
@@ -141,7 +141,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             // Earlier versions lack the command, and have activated the images on arrival.
             if (refused.ErrorClass != "CommandNotFound")
             {
-                Work.Told = Work.Told with { Remark = $"{refused.Message}. The guest's disks are not locked until it is resumed." };
+                Work.Status = Work.Status with { Remark = $"{refused.Message}. The guest's disks are not locked until it is resumed." };
             }
         }
     }
@@ -149,9 +149,9 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <returns>False if the task gave up.</returns>
     async Task<bool> AwaitArrivalAsync(LiveGuest guest, IPeerNode? source)
     {
-        var looked = Host.Clock.GetTimestamp();
-        var looking = Task.CompletedTask;
-        for (var asking = guest.Orders.MigrationAsync(); ; await Host.PauseAsync(LookInterval))
+        var polledAt = Host.Clock.GetTimestamp();
+        var polling = Task.CompletedTask;
+        for (var asking = guest.Orders.MigrationAsync(); ; await Host.PauseAsync(PollInterval))
         {
             var hasAnswered = asking.IsCompleted;
             var hasArrived = hasAnswered && (await asking).Status == "completed";
@@ -170,10 +170,10 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                     "the migration is being rolled back.") : false;
             }
             asking = hasAnswered ? guest.Orders.MigrationAsync() : asking;
-            if (source is not null && arrivedAt is null && looking.IsCompleted && Host.Clock.GetElapsedTime(looked) > SourceInterval)
+            if (source is not null && arrivedAt is null && polling.IsCompleted && Host.Clock.GetElapsedTime(polledAt) > SourceInterval)
             {
-                await looking;
-                (looking, looked) = (LookAtAsync(source), Host.Clock.GetTimestamp());
+                await polling;
+                (polling, polledAt) = (PollSourceAsync(source), Host.Clock.GetTimestamp());
             }
         }
     }
@@ -187,7 +187,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             if (await SourceAsync() is { } source)
             {
-                if (Work.Note.HasStarted && !await OutlivesAnswerAsync(source, arrived))
+                if (Work.Note.HasStarted && !await IsAliveAfterReplyAsync(source, arrived))
                 {
                     return false;
                 }
@@ -197,7 +197,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             foreach (var disk in Waiting)
             {
                 DiagnosticLog.Migration.Debug($"making volume {disk} writable");
-                await Host.Volumes.TurnAsync(disk, LayerUse.Top);
+                await Host.Volumes.SetUseAsync(disk, LayerUse.Top);
             }
             return true;
         }
@@ -213,7 +213,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// Waits for the source to respond, which may take long, and then checks that this QEMU is still alive. If it is not, the source QEMU
     /// has the only copy of the guest and must not be told to quit.
     /// </summary>
-    async Task<bool> OutlivesAnswerAsync(IPeerNode source, LiveGuest? arrived)
+    async Task<bool> IsAliveAfterReplyAsync(IPeerNode source, LiveGuest? arrived)
     {
         await source.StatusAsync();
         // A held write proves that QEMU is alive, because it is dropped when QEMU disconnects.
@@ -226,7 +226,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         return arrived is not null;
     }
 
-    async Task LookAtAsync(IPeerNode source)
+    async Task PollSourceAsync(IPeerNode source)
     {
         var there = await source.AskPeerAsync(new PeerStep.Look(Disks));
         Work.Waits(null);

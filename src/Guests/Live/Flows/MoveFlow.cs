@@ -13,7 +13,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     const long StepBytes = 1L << 30;
 
     /// <summary>The timeout for requests to the other node. It is short, because the guest's writes are held during one of them.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
 
     bool hasDisksHere = true;
     string? flattenedBecause;
@@ -22,9 +22,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     {
         var (move, disk) = ((GuestWork.Move)asked, disks[0]);
         RefuseExclusive(disks);
-        await using var other = new NodeClient(move.To, TimeSpan.FromMinutes(5), isStrange: true);
+        await using var other = new NodeClient(move.To, TimeSpan.FromMinutes(5), isForeign: true);
         var there = await other.StatusAsync();
-        if (there.Domain == $"{Host.Membership.Ground.Uuid}" || there.HostId == 0)
+        if (there.Domain == $"{Host.Membership.ControlArea.Uuid}" || there.HostId == 0)
         {
             throw there.HostId == 0 ? Refusal.Unsupported(
                 "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
@@ -34,7 +34,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
 
         var peer = new MovePeer(move.To, LiveMark.TaskOf(there.HostId, Work.Operation));
-        Work.Keep(Work.Note with { Peer = peer });
+        Work.Save(Work.Note with { Peer = peer });
         var keepsChain = disk.Volumes.Count > 1 && await CopyBelowAsync(move, disk, other);
         if (Work.IsCancelled)
         {
@@ -47,7 +47,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", disk.Top.ImpliedDescription ?? slot.Description,
             keepsChain ? disk.Top.Parent : null);
         var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, arrival, IsManaged: guest.LibvirtDomain is not null));
-        Work.Keep(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path, IsFile = target.IsFile } });
+        Work.Save(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path, IsFile = target.IsFile } });
         if (keepsChain && target.Below?.Count != disk.Volumes.Count - 1)
         {
             throw Refusal.Conflict("the chain in the target domain differs from the guest's. Try again.");
@@ -61,14 +61,14 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         await (await guest.ControlAsync()).MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         if (pool.Marked is [var source])
         {
             await FollowAsync(guest, source);
             var graph = await guest.GraphAsync();
             var hasSwitched = graph.Chains.Any(chain => IsTarget(guest, chain.Images[0], source)) || guest.ChainWith(graph, source.Uuid) is null && await Host.IsDecidedAsync(Work);
-            await AgreeAsync(guest, source, hasSwitched);
+            await ReconcileAsync(guest, source, hasSwitched);
             var chain = SnapshotList.ChainOf(source, pool.All);
             await (hasSwitched ? LeaveAsync(guest, chain) : DropTargetAsync(guest, chain));
             await ConcludeAsync(hasSwitched);
@@ -82,7 +82,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         hasDisksHere = (await guest.GraphAsync()).Images.Any(image => !image.ReadOnly && guest.VolumeOf(image) is not null);
     }
 
-    public override Task AbandonAsync(PoolLook pool) => ConcludeAsync(Work.Note.IsDone);
+    public override Task AbandonAsync(TaskVolumes pool) => ConcludeAsync(Work.Note.IsDone);
 
     /// <summary>
     /// Also hands the guest's watch to the other node once its last disk has moved, because a QMP socket serves only one client.
@@ -112,7 +112,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     protected override async Task DecideAsync()
     {
         await using var other = Other();
-        Work.Remember(Work.Note with { HasStarted = true });
+        Work.SaveBestEffort(Work.Note with { HasStarted = true });
         await other.AskPeerAsync(new PeerStep.Keep(Work.Note.Peer!.Task));
         await base.DecideAsync();
     }
@@ -175,7 +175,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             await Host.Node().DeactivateAsync(chain[0].Name, force: true);
         }
-        if (chain is [{ Mark.Text: "" }, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Told.Remark is null)
+        if (chain is [{ Mark.Text: "" }, { Slot.Role: not VolumeRole.Shared } snapshot, ..] && Work.Status.Remark is null)
         {
             Remark($"Its snapshots stay in the source pool; the newest is '{snapshot.Alias ?? snapshot.Name}'."
                 + (flattenedBecause is null ? "" : $" They could not move: {flattenedBecause}"));
@@ -217,14 +217,14 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             await other.FollowMoveAsync(new MovedDiskRequest($"{Work.Note.Disks[0]}", domain, Work.Note.Guest));
         }
-        catch (Refusal old) when (old.IsUnknownThere || old.Code == RefusalCode.NotFound)
+        catch (Refusal old) when (old.IsUnknownRoute || old.Code == RefusalCode.NotFound)
         {
             Remark($"The other node does not watch the guest: {old.Message}");
         }
     }
 
-    void Remark(string sentence) => Work.Told = Work.Told with { Remark = $"{Work.Told.Remark} {sentence}".TrimStart() };
+    void Remark(string sentence) => Work.Status = Work.Status with { Remark = $"{Work.Status.Remark} {sentence}".TrimStart() };
 
     NodeClient Other() => new(Work.Note.Peer?.Url ?? throw Refusal.Conflict(
-        "this node no longer knows the target pool of the move."), Patience, isStrange: true);
+        "this node no longer knows the target pool of the move."), PeerTimeout, isForeign: true);
 }

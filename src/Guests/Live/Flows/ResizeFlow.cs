@@ -25,7 +25,7 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(resize.VirtualSizeBytes, disks[0].Image.SizeBytes)));
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         if (pool.Marked is not [var volume] || Work.Note.Ending == LiveEnding.Untouched)
         {
@@ -37,13 +37,13 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             if (image?.SizeBytes >= volume.Slot!.CapacityBytes)
             {
                 // Another program has resized the image; only this host's limit is still the old one.
-                await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
+                await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
             }
             // Only ever grow: block_resize would silently shrink a larger image.
             if (image?.SizeBytes < volume.Slot!.CapacityBytes && !Work.IsCancelled)
             {
-                await Host.AwaitCalmAsync([volume.Uuid]);
-                await Host.Volumes.TurnAsync(volume.Uuid, LayerUse.Top);
+                await Host.AwaitSwitchableAsync([volume.Uuid]);
+                await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
                 await Checkpoints.RemoveBrokenAsync(guest.Orders, image);
                 await guest.Orders.RunAsync("block_resize", new { NodeName = image.Node, Size = volume.Slot.CapacityBytes });
                 image = image with { SizeBytes = volume.Slot.CapacityBytes };
@@ -53,12 +53,12 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             Work.Failure = Refusal.Conflict($"{refused.Message}. The disk keeps its size.");
         }
-        Work.Remember(image?.SizeBytes >= volume.Slot!.CapacityBytes ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
+        Work.SaveBestEffort(image?.SizeBytes >= volume.Slot!.CapacityBytes ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
     }
 
-    public override Task AbandonAsync(PoolLook pool)
+    public override Task AbandonAsync(TaskVolumes pool)
     {
-        Work.Remember(Work.Note with { IsDone = Work.Note.IsDone || pool.Marked.Count > 0 });
+        Work.SaveBestEffort(Work.Note with { IsDone = Work.Note.IsDone || pool.Marked.Count > 0 });
         return Task.CompletedTask;
     }
 }

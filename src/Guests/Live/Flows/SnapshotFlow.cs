@@ -17,7 +17,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         // Use the larger size: QEMU would accept a smaller overlay and shrink the guest's disk.
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
-        Work.Keep(Work.Note with { Result = layers[0].Volume });
+        Work.Save(Work.Note with { Result = layers[0].Volume });
         await Host.AskSpmAsync(Work, new LiveStep.Overlays(snapshot.Name, layers));
 
         List<(LiveDisk, DiskLayer)> overlays = [];
@@ -31,14 +31,14 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         var control = await guest.ControlAsync();
         var take = await control.PrepareOverlaysAsync(Work, overlays);
-        guest.Watch.LookNow();
+        guest.Watch.PollNow();
         if (!Work.IsCancelled)
         {
             await Quiescence.RunAsync(Host, Work, control, quiesce, take, last: () => Host.DecideAsync(Work, true));
         }
     }
 
-    public override async Task SettleAsync(LiveGuest guest, PoolLook pool)
+    public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         var graph = await guest.GraphAsync();
         bool IsOpen(Guid volume) => guest.ChainWith(graph, volume) is not null;
@@ -60,19 +60,19 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             {
                 await guest.DropAsync(overlay.Uuid);
                 await Host.Volumes.CloseAsync(overlay.Uuid);
-                await Host.Volumes.TurnAsync(overlay.Parent, LayerUse.Top);
+                await Host.Volumes.SetUseAsync(overlay.Parent, LayerUse.Top);
                 continue;
             }
-            await Host.Volumes.TurnAsync(overlay.Parent, LayerUse.Below);
+            await Host.Volumes.SetUseAsync(overlay.Parent, LayerUse.Below);
             await Checkpoints.GatherAsync(guest.Orders, guest.ChainWith(graph, overlay.Uuid)?.Images ?? []);
         }
     }
 
-    public override Task AbandonAsync(PoolLook pool)
+    public override Task AbandonAsync(TaskVolumes pool)
     {
-        if (Work.Note.IsDone && Work.Told.Frozen is null)
+        if (Work.Note.IsDone && Work.Status.Frozen is null)
         {
-            Work.Told = Work.Told with { Remark =
+            Work.Status = Work.Status with { Remark =
                 "the guest exited in the meantime: the snapshot may contain its state at the time of exit." };
         }
         return Task.CompletedTask;

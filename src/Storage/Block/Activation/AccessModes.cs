@@ -9,7 +9,7 @@ sealed class AccessModes(
     /// Changes the mode so that the entry always permits at least what the export does. A writable volume's size is reread.
     /// </summary>
     /// <param name="alone">When making the volume writable, refuse even if other hosts only read it.</param>
-    public async Task TurnAsync(Guid volume, bool readOnly, bool alone)
+    public async Task SetAccessAsync(Guid volume, bool readOnly, bool alone)
     {
         await active.Changing.WaitAsync();
         try
@@ -20,16 +20,16 @@ sealed class AccessModes(
             }
             if (readOnly)
             {
-                await there.Export.TurnAsync(readOnly, there.Export.SizeBytes);
+                await there.Export.SetAccessAsync(readOnly, there.Export.SizeBytes);
                 await maps.SetAsync(there.Slot, ActivationMode.ReadOnly, membership.Generation);
             }
             else
             {
-                var view = there.ReadOnly ? await RaiseAsync(there, alone) : await LunReader.ViewAsync(domain);
+                var view = there.ReadOnly ? await UpgradeAsync(there, alone) : await LunReader.ViewAsync(domain);
                 await relocation.FollowAsync(there, view.Group);
                 var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
                 var size = Math.Min(VolumeExporter.SizeOf(found, view.Group), there.Export.AddressableBytes);
-                await there.Export.TurnAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
+                await there.Export.SetAccessAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
                 there = there with { NominalBytes = DomainView.NominalBytes(found, extent) };
             }
             active.Put(there with { ReadOnly = readOnly });
@@ -62,7 +62,7 @@ sealed class AccessModes(
     /// <summary>
     /// Makes the entry writable as in R10, but skips the Working state: a restarted node would not restore the guest's volume.
     /// </summary>
-    async Task<DomainView> RaiseAsync(ActiveVolume there, bool alone)
+    async Task<DomainView> UpgradeAsync(ActiveVolume there, bool alone)
     {
         await RefuseOthersAsync(there, alone);
         try
@@ -99,7 +99,7 @@ sealed class AccessModes(
         }
         if (users.Where(user => user.Host != maps.HostId && (alone || user.Use != SlotUse.ReadOnly)).ToList() is [var other, ..])
         {
-            var name = KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
+            var name = KnownHost.Label(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
             throw Refusal.Conflict($"volume {there.Volume} is active on {name}; deactivate it there first.");
         }
     }

@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.Block.Activation;
 sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimeProvider clock)
 {
     /// <summary>How long a deactivation waits for clients to close the volume, so that it can directly follow a guest's shutdown.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     readonly SemaphoreSlim changing = new(1);
 
@@ -107,9 +107,9 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
             }
-            if (!force && activator.Find(volume) is { Export.IsClosed: false } there && await there.Served.UsersAsync(Patience) is { Count: > 0 } programs)
+            if (!force && activator.Find(volume) is { Export.IsClosed: false } there && await there.Served.UsersAsync(CloseTimeout) is { Count: > 0 } programs)
             {
-                throw Refusal.Conflict(Open(volume, view.Find(volume)?.Alias, programs));
+                throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
             }
             await activator.DeactivateAsync(volume, slot, force);
             orphans.Remove(volume);
@@ -143,13 +143,13 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     }
 
     /// <summary>Changes a volume's role and access mode while its guest is running.</summary>
-    public async Task TurnAsync(Guid volume, LayerUse use)
+    public async Task SetAccessAsync(Guid volume, LayerUse use)
     {
         await changing.WaitAsync();
         try
         {
             await (use == LayerUse.Yielded ? activator.Modes.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
-            await activator.Modes.TurnAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
+            await activator.Modes.SetAccessAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
             _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
         }
         finally
@@ -178,7 +178,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    string Open(Guid volume, string? alias, IReadOnlyList<string> programs)
+    string InUseMessage(Guid volume, string? alias, IReadOnlyList<string> programs)
     {
         var guests = GuestsWith(volume);
         var users = string.Join(", ", guests.Count > 0 ? guests.Select(guest => $"guest '{guest}'") : programs);

@@ -10,12 +10,12 @@ sealed class ExclusiveLeases(
     {
         if (exclusive)
         {
-            return await VolumeLease.TakeAsync(domain, membership, volume, slot, clock);
+            return await VolumeLease.AcquireAsync(domain, membership, volume, slot, clock);
         }
         if (!readOnly && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) == true)
         {
             // A killed process of this host left the lease held. Release it, or the next restart would treat the volume as exclusive.
-            var left = await VolumeLease.TakeAsync(domain, membership, volume, slot, clock);
+            var left = await VolumeLease.AcquireAsync(domain, membership, volume, slot, clock);
             if (await left.ReleaseAsync() is { } why)
             {
                 throw Refusal.Unavailable($"this host still holds the lease of volume {volume.Name} from an earlier run and could not "
@@ -31,7 +31,7 @@ sealed class ExclusiveLeases(
         await lease.LapsedAsync();
         if (!there.Export.IsClosed)
         {
-            log.Fail($"volume {there.Volume} was active exclusively and has been closed: this host's id was not renewed, "
+            log.Error($"volume {there.Volume} was active exclusively and has been closed: this host's id was not renewed, "
                 + "and the volume lease expires with it");
         }
         // R21: the lease may also expire while a deactivation waits for a write. The watchdog is disarmed once that write completes.

@@ -7,7 +7,7 @@ sealed class SegmentLoader(PoolDomain domain, ActiveVolumes active)
 
     /// <summary>Reads the metadata, and looks for devices that were added.</summary>
     /// <returns>True if this host sees more devices than before.</returns>
-    public async Task<bool> LookForDevicesAsync()
+    public async Task<bool> ScanDevicesAsync()
     {
         var before = domain.Devices.Seen.Count;
         await domain.ReadMetadataAsync();

@@ -127,7 +127,7 @@ sealed class VolumeActivator
             }
             if (!readOnly && others is [var other, ..])
             {
-                var name = KnownHost.Call(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
+                var name = KnownHost.Label(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
                 throw Refusal.Blocked(other.Use == SlotUse.Unreadable
                     ? $"the activation map of {name} cannot be read, so volume {volume.Name} is assumed to be active there."
                     : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.", SlotUser.Fenceable(others));

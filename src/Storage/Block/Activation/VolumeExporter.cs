@@ -42,7 +42,7 @@ sealed class VolumeExporter(
         var group = view.Group;
         maps.RefuseFenced(group);
         var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
-        var mayTurn = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
+        var mayBecomeWritable = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
         var socket = SocketOf(volume.Uuid);
@@ -72,13 +72,13 @@ sealed class VolumeExporter(
                 group, lv, table, size, readOnly, isThin: isManaged || volume.Slot is { Format: VolumeFormat.Cow },
                 new TailOptions(holdLimit, growth(volume.Uuid), metrics, log)
                     { NominalBytes = () => active.Find(volume.Uuid)?.NominalBytes ?? nominal },
-                () => WrittenAsync(volume, table), mayTurn);
+                () => WrittenAsync(volume, table), mayBecomeWritable);
             return active.Put(new ActiveVolume(volume.Uuid, slot, readOnly, map, map) { NominalBytes = nominal });
         }
         var options = new VolumeExportOptions(volume.Name, readOnly ? DomainView.MaximumBytes(volume, group.ExtentSizeBytes) : size)
         {
             ReadOnly = readOnly,
-            MayTurn = mayTurn,
+            MayBecomeWritable = mayBecomeWritable,
             AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0
                 : Math.Max(size, CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes)),
             HoldLimit = holdLimit,

@@ -79,7 +79,7 @@ sealed class VolumeRestorer(
             log.Warn($"the volumes that were active on this node are not being served yet: {later.Message}");
             return false;
         }
-        var looked = exporter.Mapped is not { MapsNew: true } mapped || Sweep(mapped, view, [.. mine.Select(entry => entry.Slot)]);
+        var isChecked = exporter.Mapped is not { MapsNew: true } mapped || Sweep(mapped, view, [.. mine.Select(entry => entry.Slot)]);
         var others = await maps.ReadAllAsync();
         foreach (var (slot, mode) in mine)
         {
@@ -88,9 +88,9 @@ sealed class VolumeRestorer(
                 GiveUp(slot);
                 continue;
             }
-            if (!volume.MayGoOn)
+            if (!volume.MayStayActive)
             {
-                looked &= GiveUp(slot, view, volume);
+                isChecked &= GiveUp(slot, view, volume);
                 continue;
             }
             if (mode == ActivationMode.ReadWrite
@@ -98,8 +98,8 @@ sealed class VolumeRestorer(
             {
                 // R10: never allow two writers. An unreadable map does not count here, because our entry became ReadWrite only after all
                 // other maps had been read.
-                log.Fail($"volume {volume.Name} was not reactivated: another host has it active for writing");
-                looked &= GiveUp(slot, view, volume);
+                log.Error($"volume {volume.Name} was not reactivated: another host has it active for writing");
+                isChecked &= GiveUp(slot, view, volume);
                 continue;
             }
             try
@@ -109,12 +109,12 @@ sealed class VolumeRestorer(
                     // The lease expired with the previous process, and another host may hold it. An unreadable lease is treated alike: a
                     // volume can be activated again, but a second writer would go unnoticed.
                     log.Warn($"volume {volume.Name} was active exclusively and was not reactivated; activate it again");
-                    looked &= GiveUp(slot, view, volume);
+                    isChecked &= GiveUp(slot, view, volume);
                     continue;
                 }
                 await exporter.ServeAsync(view, volume, slot, mode == ActivationMode.ReadOnly, again: true);
                 waiting.Remove(slot);
-                log.Say($"serving volume {volume.Name} again");
+                log.Info($"serving volume {volume.Name} again");
             }
             catch (Exception broken) when (broken is Refusal or IOException or ArgumentException)
             {
@@ -124,11 +124,11 @@ sealed class VolumeRestorer(
                     unseen = true;
                 }
                 // A volume that cannot be served must not keep the others from being restored.
-                looked &= GiveUp(slot, view, volume);
-                log.Fail($"volume {volume.Name} was not reactivated: {broken.Message}");
+                isChecked &= GiveUp(slot, view, volume);
+                log.Error($"volume {volume.Name} was not reactivated: {broken.Message}");
             }
         }
-        return looked;
+        return isChecked;
     }
 
     /// <summary>

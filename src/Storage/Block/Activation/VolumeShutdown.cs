@@ -98,7 +98,7 @@ sealed class VolumeShutdown(
     {
         foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
         {
-            log.Fail(
+            log.Error(
                 $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead or fenced; "
                 + "it is no longer served");
         }

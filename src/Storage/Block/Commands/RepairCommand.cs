@@ -61,7 +61,7 @@ static class RepairCommand
                 var reply = new Reply(
                     $"{plan.Domain.Uuid}", source, writes && steps is not [], [.. steps.Select(step => step.Text)], plan.Risks, lost,
                     saved.Location);
-                Output.Say(parsed.GetValue(json), reply, string.Join('\n', Describe(reply)));
+                Output.Print(parsed.GetValue(json), reply, string.Join('\n', Describe(reply)));
                 return writes && lost is not [] ? 1 : 0;
             }
             finally

@@ -194,12 +194,12 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     {
         var notes = new List<string>();
         var own = await ReadOwnAsync();
-        foreach (var stranger in own.ForeignOwners(self))
+        foreach (var owner in own.ForeignOwners(self))
         {
-            if (stranger.MachineId != self.MachineId)
+            if (owner.MachineId != self.MachineId)
             {
                 throw Refusal.Conflict(
-                    $"host id {hostId} has volumes active on machine {stranger.MachineId}; only that machine may clear them. Give this node another host id.");
+                    $"host id {hostId} has volumes active on machine {owner.MachineId}; only that machine may clear them. Give this node another host id.");
             }
         }
         for (var part = 0; part < own.Parts.Count; part++)

@@ -10,7 +10,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetBytes, ImmutableArray<string> Tags, ImmutableArray<string> Notes)
 {
     /// <exception cref="Refusal">The domain cannot be adopted in its current state.</exception>
-    public static async Task<AdoptionPlan> MakeAsync(StorageDomain domain, AdoptionOptions options)
+    public static async Task<AdoptionPlan> CreateAsync(StorageDomain domain, AdoptionOptions options)
     {
         if (!PoolTags.AreValidTimeouts(options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds))
         {

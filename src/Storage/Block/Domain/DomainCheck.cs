@@ -43,11 +43,11 @@ static class DomainCheck
                     "'spm domain set' rewrites them"));
             }
             await CheckOthersAsync(domain, findings);
-            await GroundCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
-            await GroundCheck.SpmLeaseAsync(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, findings);
+            await ControlAreaCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
+            await ControlAreaCheck.SpmLeaseAsync(domain.Leases, domain.SpmLeaseOffset, domain.Geometry, findings);
             if (pool is not null)
             {
-                await GroundCheck.RecordsAsync(pool, findings);
+                await ControlAreaCheck.RecordsAsync(pool, findings);
                 await CheckMapsAsync(pool, findings);
             }
             var view = await DomainView.ReadAsync(domain, domain.Group);

@@ -37,9 +37,9 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
                     $"{lun.Path}: volume group '{group.Name}' is not a storage domain; nothing was removed. " +
                     "Remove it with lvm2's vgremove and pvremove.");
         }
-        await lun.Others.LookAsync(group);
+        await lun.Others.DiscoverAsync(group);
         // Wipe the first device first: it has the metadata, without which the others are not found.
-        await ForgetAsync(lun.Metadata, lun.Data);
+        await WipeSignaturesAsync(lun.Metadata, lun.Data);
         foreach (var copy in read.Copies)
         {
             await lun.Data.ZeroAsync(copy.AreaOffsetBytes, lun.SectorSize, mayPunch: false);
@@ -50,7 +50,7 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
         {
             if (lun.Others.Metadata(pv.Uuid) is { } area && lun.Others.Data(pv.Uuid) is { } data)
             {
-                await ForgetAsync(area, data);
+                await WipeSignaturesAsync(area, data);
             }
             else
             {
@@ -64,7 +64,7 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
     /// <summary>
     /// Zeroes the sectors of every signature (label, header or superblock), so that the contents are not recognized again.
     /// </summary>
-    static async Task ForgetAsync(IPvArea area, IDataDevice data)
+    static async Task WipeSignaturesAsync(IPvArea area, IDataDevice data)
     {
         foreach (var signature in await DeviceProbe.ProbeAsync(area))
         {

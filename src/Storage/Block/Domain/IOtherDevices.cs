@@ -18,7 +18,7 @@ public interface IOtherDevices
     string Problem(LvmUuid pv);
 
     /// <summary>Tries to find and open the group's devices that this host does not have open yet.</summary>
-    ValueTask LookAsync(VolumeGroup group);
+    ValueTask DiscoverAsync(VolumeGroup group);
 
     /// <summary>Opens a device that is to be added to the domain.</summary>
     /// <exception cref="Refusal">The device cannot be used, or is not among this host's configured paths.</exception>
@@ -59,7 +59,7 @@ sealed class NoOtherDevices : IOtherDevices
 
     public string Problem(LvmUuid pv) => "";
 
-    public ValueTask LookAsync(VolumeGroup group) => default;
+    public ValueTask DiscoverAsync(VolumeGroup group) => default;
 
     public ILun Open(string path) => throw Refusal.Conflict($"{path} cannot be used: this LUN was opened without the other devices of its group.");
 

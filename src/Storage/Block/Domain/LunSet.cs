@@ -12,17 +12,17 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun, IOtherDevices
 {
     /// <summary>The minimum interval between scans for a missing device. A scan opens every configured device.</summary>
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a caller waits for a scan. An unresponsive device must not block reading the domain.</summary>
-    static readonly TimeSpan LookLimit = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(2);
 
     readonly Lock guard = new();
     readonly HashSet<(long Offset, long Length)> locks = [];
     readonly ConcurrentDictionary<LvmUuid, (string Problem, long At)> missing = [];
     volatile ImmutableDictionary<LvmUuid, ILun> others = ImmutableDictionary<LvmUuid, ILun>.Empty;
-    Task looking = Task.CompletedTask;
-    long lookingSince;
+    Task scanning = Task.CompletedTask;
+    long scanningSince;
     bool closed;
     VolumeGroup? newest;
 
@@ -46,7 +46,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     IPvArea? IOtherDevices.Metadata(LvmUuid pv) => others.GetValueOrDefault(pv)?.Metadata;
 
-    public string Problem(LvmUuid pv) => missing.TryGetValue(pv, out var look) ? look.Problem : "";
+    public string Problem(LvmUuid pv) => missing.TryGetValue(pv, out var scan) ? scan.Problem : "";
 
     public ILeaseArea Window(long offsetBytes, long lengthBytes) => first.Window(offsetBytes, lengthBytes);
 
@@ -116,7 +116,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         }
     }
 
-    public async ValueTask LookAsync(VolumeGroup group)
+    public async ValueTask DiscoverAsync(VolumeGroup group)
     {
         CloseRemoved(group);
         if (group.PhysicalVolumes.Any(pv => (pv.Index == 0 ? first : others.GetValueOrDefault(pv.Uuid))?.SizeBytes < group.EndOf(pv)))
@@ -131,12 +131,12 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         TimeSpan left;
         lock (guard)
         {
-            if (looking.IsCompleted)
+            if (scanning.IsCompleted)
             {
-                lookingSince = clock.GetTimestamp();
-                looking = LookForAllAsync([.. Wanted(group)], group);
+                scanningSince = clock.GetTimestamp();
+                scanning = ScanAsync([.. Wanted(group)], group);
             }
-            (current, left) = (looking, LookLimit - clock.GetElapsedTime(lookingSince));
+            (current, left) = (scanning, ScanTimeout - clock.GetElapsedTime(scanningSince));
         }
         if (left > TimeSpan.Zero)
         {
@@ -220,15 +220,15 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     }
 
     IEnumerable<PhysicalVolume> Wanted(VolumeGroup group) => group.PhysicalVolumes.Skip(1).Where(pv =>
-        !others.ContainsKey(pv.Uuid) && (!missing.TryGetValue(pv.Uuid, out var look) || clock.GetElapsedTime(look.At) >= LookInterval));
+        !others.ContainsKey(pv.Uuid) && (!missing.TryGetValue(pv.Uuid, out var scan) || clock.GetElapsedTime(scan.At) >= ScanInterval));
 
-    async Task LookForAllAsync(PhysicalVolume[] wanted, VolumeGroup group)
+    async Task ScanAsync(PhysicalVolume[] wanted, VolumeGroup group)
     {
         // Yield, because the caller holds the lock.
         await Task.Yield();
         foreach (var pv in wanted)
         {
-            var problem = await LookForAsync(pv, group);
+            var problem = await TryAttachAsync(pv, group);
             if (problem is not null)
             {
                 missing[pv.Uuid] = (problem, clock.GetTimestamp());
@@ -237,7 +237,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     }
 
     /// <returns>Why the device cannot be used; null on success.</returns>
-    async Task<string?> LookForAsync(PhysicalVolume pv, VolumeGroup group)
+    async Task<string?> TryAttachAsync(PhysicalVolume pv, VolumeGroup group)
     {
         ILun? device = null;
         try

@@ -22,7 +22,7 @@ static class MetadataCheck
         var reference = read.Group ?? read.Copies.Select(Parsed).FirstOrDefault(group => group is not null);
         foreach (var copy in read.Copies)
         {
-            findings.Add(new(copy.State is CopyState.Current or CopyState.Ignored, $"{copy.PvName}, metadata area at byte {copy.AreaOffsetBytes}", Said(copy)));
+            findings.Add(new(copy.State is CopyState.Current or CopyState.Ignored, $"{copy.PvName}, metadata area at byte {copy.AreaOffsetBytes}", Describe(copy)));
             if (reference is not null && copy.State is not CopyState.Current && Parsed(copy) is { } other)
             {
                 findings.AddRange(MetadataDifference.Between(reference, other).Select(line => new Finding(false, $"{copy.PvName}, difference", line)));
@@ -60,7 +60,7 @@ static class MetadataCheck
 
     static VolumeGroup? Parsed(CopyReport copy) => copy.Text.Length > 0 && VolumeGroup.TryParse(copy.Text, out var group) is null ? group : null;
 
-    static string Said(CopyReport copy) => copy is { Location: { } location, Version: { } version }
+    static string Describe(CopyReport copy) => copy is { Location: { } location, Version: { } version }
         ? $"{copy.State.Describe()}: epoch {version.Epoch}, seqno {version.Seqno}, {location}"
         : copy.State.Describe();
 }

@@ -7,7 +7,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed class PoolDomain : StorageDomain, IControlArea
 {
     volatile VolumeGroupRead? lastRead;
-    VolumeGroupRead? lastLook;
+    VolumeGroupRead? lastMoveCheck;
 
     PoolDomain(ILun lun, VolumeGroup group, DomainMetadata description, PoolTags tags) : base(lun, group, description, tags)
     {
@@ -106,7 +106,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
         }
         var domain = new PoolDomain(lun, group, description, tags) { IsMetadataLost = isLost };
         (domain.Superblock, domain.SuperblockError) = await SuperblockReading.ReadAsync(domain.Spm, domain.Uuid, lun.Path);
-        await lun.Others.LookAsync(group);
+        await lun.Others.DiscoverAsync(group);
         return domain;
     }
 
@@ -124,13 +124,13 @@ sealed class PoolDomain : StorageDomain, IControlArea
     {
         if (lastRead is { Group: { } known } last && known.Version >= Seen.Newest && !await MetadataReader.PollAsync([Lun.Metadata], last))
         {
-            await Lun.Others.LookAsync(known);
+            await Lun.Others.DiscoverAsync(known);
             return last;
         }
         var read = await Lun.ReadGroupAsync(Seen.Newest);
         if (read.Group is { } group)
         {
-            await Lun.Others.LookAsync(group);
+            await Lun.Others.DiscoverAsync(group);
         }
         return lastRead = read;
     }
@@ -138,22 +138,22 @@ sealed class PoolDomain : StorageDomain, IControlArea
     /// <summary>R23: checks whether a special volume has moved since the domain was opened. Not thread-safe.</summary>
     /// <remarks>Only another program moves them, and its text has no epoch. The read therefore omits the version check of R5.</remarks>
     /// <returns>A description of what moved; null if nothing has, or if the metadata is unchanged since the last call.</returns>
-    public async Task<string?> LookForMoveAsync()
+    public async Task<string?> DetectMoveAsync()
     {
-        if (lastLook is { } last && !await MetadataReader.PollAsync([Lun.Metadata], last))
+        if (lastMoveCheck is { } last && !await MetadataReader.PollAsync([Lun.Metadata], last))
         {
             return null;
         }
-        var read = lastLook = await Lun.ReadGroupAsync();
+        var read = lastMoveCheck = await Lun.ReadGroupAsync();
         return read.Group is { } group && group.Uuid == Group.Uuid ? MovedSince(group) : null;
     }
 
     /// <summary>Searches for the devices in the latest known metadata that have not been found yet.</summary>
-    public ValueTask LookForDevicesAsync() => Lun.Others.LookAsync(Latest);
+    public ValueTask DiscoverDevicesAsync() => Lun.Others.DiscoverAsync(Latest);
 
     public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self)
     {
-        var owners = (await StoredActivations.ReadAsync(this, self.HostId)).ForeignOwners(MapOwner.Nobody).ToList();
+        var owners = (await StoredActivations.ReadAsync(this, self.HostId)).ForeignOwners(MapOwner.None).ToList();
         return owners is [] ? EntryOwner.None
             : owners.Contains(self.MapOwner) ? EntryOwner.ThisBoot
             : owners.TrueForAll(owner => owner.MachineId == self.MachineId) ? EntryOwner.EarlierBoot : EntryOwner.OtherMachine;

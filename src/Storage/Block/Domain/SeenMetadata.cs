@@ -33,7 +33,7 @@ sealed class SeenMetadata(VolumeGroup first)
         }
     }
 
-    public void Saw(VolumeGroup group)
+    public void Observe(VolumeGroup group)
     {
         lock (gate)
         {
@@ -45,7 +45,7 @@ sealed class SeenMetadata(VolumeGroup first)
     /// <summary>Records that this process is the SPM of this text's epoch, and so sees every commit in it.</summary>
     public void Leads(VolumeGroup group)
     {
-        Saw(group);
+        Observe(group);
         lock (gate)
         {
             wholeEpoch = group.Version.Epoch;

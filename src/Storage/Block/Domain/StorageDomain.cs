@@ -89,7 +89,7 @@ class StorageDomain : IHostIds, IExtentSpace
     {
         foreach (var (name, place) in places)
         {
-            if (!LiesAt(now, name, place))
+            if (!IsAt(now, name, place))
             {
                 return $"the special volume '{name}' was moved or removed while it was in use";
             }
@@ -101,7 +101,7 @@ class StorageDomain : IHostIds, IExtentSpace
     {
         var (description, tags) = Described(lun, group);
         var domain = new StorageDomain(lun, group, description, tags);
-        await lun.Others.LookAsync(group);
+        await lun.Others.DiscoverAsync(group);
         return domain;
     }
 
@@ -193,7 +193,7 @@ class StorageDomain : IHostIds, IExtentSpace
     }
 
     /// <summary>A volume that was only extended, contiguously or not, has not moved.</summary>
-    static bool LiesAt(VolumeGroup group, string name, (long Offset, long Length) place) =>
+    static bool IsAt(VolumeGroup group, string name, (long Offset, long Length) place) =>
         group.Find(name) is { IsLinear: true, Segments: [var first, ..] } && first.Areas[0].PvIndex == 0
         && OffsetOf(group, first) == place.Offset && first.ExtentCount * group.ExtentSizeBytes >= place.Length;
 

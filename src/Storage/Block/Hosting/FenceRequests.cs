@@ -29,7 +29,7 @@ sealed class FenceRequests(
             {
                 LeaderRoute.Here here => here.Pool.AskAsync(request),
                 LeaderRoute.There there => ask(there.Url, request),
-                var nobody => throw Refusal.Unavailable(((LeaderRoute.Nobody)nobody).Why),
+                var none => throw Refusal.Unavailable(((LeaderRoute.None)none).Why),
             });
             await domain.ReadMetadataAsync();
             return true;
@@ -37,7 +37,7 @@ sealed class FenceRequests(
         catch (Refusal refused)
         {
             var isRepeated = Interlocked.Exchange(ref lastLogged, refused.Message) == refused.Message;
-            log.Tell(isRepeated || refused.Code == RefusalCode.NotFound ? LogLevel.Information : LogLevel.Warning, refused.Message);
+            log.Write(isRepeated || refused.Code == RefusalCode.NotFound ? LogLevel.Information : LogLevel.Warning, refused.Message);
             return false;
         }
     }

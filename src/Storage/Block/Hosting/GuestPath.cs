@@ -23,7 +23,7 @@ sealed class GuestPath
         PrefersSockets = isAuto && options.GuestGroup is not null;
         noRings = !options.Ring ? "the setting 'ring' is false"
             : isBlockDevice && !Lun.HasHostsDeviceNodes ? "/dev is not the host's own"
-            : Ring.WhyNot();
+            : Ring.WhyUnavailable();
         noMaps = !isAuto ? null
             : !isBlockDevice ? "the LUN is a file"
             : HoldGuard.MissingTool() is { } tool ? $"{tool} is not installed"

@@ -60,18 +60,18 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         var domain = await StorageDomain.OpenAnyAsync(device);
         if (domain is PoolDomain)
         {
-            Output.Say(adoption.Json, new AdoptionReply($"{domain.Uuid}", Adopted: true, Written: false),
+            Output.Print(adoption.Json, new AdoptionReply($"{domain.Uuid}", Adopted: true, Written: false),
                 $"domain {domain.Uuid} already has the volume 'spm'; nothing to do.");
             return;
         }
-        var plan = await AdoptionPlan.MakeAsync(domain, adoption.Options);
+        var plan = await AdoptionPlan.CreateAsync(domain, adoption.Options);
         if (!adoption.Yes)
         {
             await ShowAsync(plan, adoption.Json);
             return;
         }
         var adopted = await OfflineAdoption.RunAsync(device, CommandPorts.Offline(), adoption.Options, stop);
-        Output.Say(
+        Output.Print(
             adoption.Json, new AdoptionReply($"{adopted.Uuid}", Adopted: true, Written: true, adopted.Group.Epoch, adopted.Group.Seqno),
             $"domain {adopted.Uuid} is adopted: epoch {adopted.Group.Epoch}, seqno {adopted.Group.Seqno}. "
             + "'spm domain release' returns it to oVirt.");

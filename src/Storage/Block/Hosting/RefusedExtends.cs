@@ -8,25 +8,25 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// </summary>
 sealed class RefusedExtends(TimeProvider clock, IPoolHistory history)
 {
-    static readonly TimeSpan Again = TimeSpan.FromMinutes(10);
+    static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(10);
 
-    const int Most = 4096;
+    const int MaxEntries = 4096;
 
-    readonly ConcurrentDictionary<(string Volume, RefusalCode Why), long> told = [];
+    readonly ConcurrentDictionary<(string Volume, RefusalCode Why), long> loggedAt = [];
 
     public void Note(ExtendVolumeRequest asked, Refusal why)
     {
         // Skip invalid requests and those that another SPM will serve, which do not mean a lack of space, and recent duplicates.
         if (why.Code is RefusalCode.Invalid or RefusalCode.NotFound or RefusalCode.NotLeader
-            || told.TryGetValue((asked.Volume, why.Code), out var at) && clock.GetElapsedTime(at) < Again)
+            || loggedAt.TryGetValue((asked.Volume, why.Code), out var at) && clock.GetElapsedTime(at) < RepeatInterval)
         {
             return;
         }
-        if (told.Count >= Most)
+        if (loggedAt.Count >= MaxEntries)
         {
-            told.Clear();
+            loggedAt.Clear();
         }
-        told[(asked.Volume, why.Code)] = clock.GetTimestamp();
+        loggedAt[(asked.Volume, why.Code)] = clock.GetTimestamp();
         history.Note(PoolEvent.Of(EventKind.ExtendRefused,
             $"volume {asked.Volume} was not extended: {why.Message}") with { Volume = asked.Volume });
     }

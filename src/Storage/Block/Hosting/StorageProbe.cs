@@ -14,34 +14,34 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// </remarks>
 sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps maps, ActiveVolumes active) : IStorageProbe
 {
-    readonly ConcurrentDictionary<Guid, SemaphoreSlim> turns = [];
+    readonly ConcurrentDictionary<Guid, SemaphoreSlim> gates = [];
 
-    public async ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop)
+    public async ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
         // Run one probe per volume at a time, so that hung reads do not pile up. A later caller waits for the earlier probe but runs its
         // own, because that result may be stale (R11, R12).
-        var turn = turns.GetOrAdd(volume.Volume, _ => new SemaphoreSlim(1));
-        await turn.WaitAsync(stop);
-        return await LookAsync(volume, turn).WaitAsync(stop);
+        var gate = gates.GetOrAdd(volume.Volume, _ => new SemaphoreSlim(1));
+        await gate.WaitAsync(stop);
+        return await CheckAsync(volume, gate).WaitAsync(stop);
     }
 
-    async Task<StorageVerdict> LookAsync(VolumeKey volume, SemaphoreSlim turn)
+    async Task<StorageHealth> CheckAsync(VolumeKey volume, SemaphoreSlim gate)
     {
         try
         {
-            return await LookAsync(volume);
+            return await CheckAsync(volume);
         }
         finally
         {
-            turn.Release();
+            gate.Release();
         }
     }
 
-    async Task<StorageVerdict> LookAsync(VolumeKey volume)
+    async Task<StorageHealth> CheckAsync(VolumeKey volume)
     {
         if (volume.Domain != domain || active.Find(volume.Volume) is not { } there || there.Export.IsClosed)
         {
-            return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
+            return new StorageHealth.Broken("its volume is no longer active on this host, so it is not resumed");
         }
         try
         {
@@ -55,21 +55,21 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
             if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner)
                 || await maps.IsFencedAsync())
             {
-                return new StorageVerdict.Broken("its volume is not marked as active for writing on this host, so it is not resumed");
+                return new StorageHealth.Broken("its volume is not marked as active for writing on this host, so it is not resumed");
             }
         }
         catch (IOException failed)
         {
-            return new StorageVerdict.Broken(failed.Message);
+            return new StorageHealth.Broken(failed.Message);
         }
         // R12: without a host id, running guests continue but paused ones are not resumed. Check this last, as the reads may have been
         // slow.
         if (!membership.IsValid)
         {
-            return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");
+            return new StorageHealth.Broken("this node does not currently hold its host id, so it is not resumed");
         }
         return ReferenceEquals(active.Find(volume.Volume), there) && !there.Export.IsClosed
-            ? new StorageVerdict.Whole()
-            : new StorageVerdict.Broken("its volume is being deactivated");
+            ? new StorageHealth.Healthy()
+            : new StorageHealth.Broken("its volume is being deactivated");
     }
 }

@@ -98,7 +98,7 @@ sealed class VolumeGroupHost(
     public async Task TendAsync(ulong generation)
     {
         // Restore the volumes of a device that has reappeared before stale entries are cleared below.
-        await domain.LookForDevicesAsync();
+        await domain.DiscoverDevicesAsync();
         if (await activator.Restorer.RestoreLaterAsync())
         {
             await Chains.RestoredAsync();
@@ -112,7 +112,7 @@ sealed class VolumeGroupHost(
 
     public Task HangUpAsync() => activator.Shutdown.HangUpAsync();
 
-    public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
+    public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();
 
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
         (readOnly ? DiskClaims.WithoutFencing : Claims).RunAsync(async () =>
@@ -138,7 +138,7 @@ sealed class VolumeGroupHost(
     {
         var active = await ActiveHereAsync(reference) ?? throw Refusal.Conflict(
             $"volume {reference} is no longer active on this host. Try again.");
-        var reply = await growth.GrowAsync(active.Volume, sizeBytes, CancellationToken.None, byPerson: true);
+        var reply = await growth.GrowAsync(active.Volume, sizeBytes, CancellationToken.None, byOperator: true);
         guests.Grew(new(domain.Uuid, active.Volume), active.Export.AllocatedBytes);
         return reply;
     }

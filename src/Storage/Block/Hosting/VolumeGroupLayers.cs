@@ -56,7 +56,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task<ActivateVolumeReply> StandByAsync(string reference) => chains.ActivateAsync(reference, readOnly: true, incoming: true);
 
-    public Task TurnAsync(Guid volume, LayerUse use) => chains.TurnAsync(volume, use);
+    public Task SetUseAsync(Guid volume, LayerUse use) => chains.SetAccessAsync(volume, use);
 
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => chains.CloseAsync(volume, formerChild);
 

@@ -29,8 +29,8 @@ static class VolumeGroupParts
     {
         var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
         var identity = membership.Identity;
-        var way = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
-        var mapped = way.Maps;
+        var dataPath = new GuestPath(options, domain.Uuid, isBlockDevice: domain.Lun.Data.Number is not null, log);
+        var mapped = dataPath.Maps;
         var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
         var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
         var fences = new FenceRequests(
@@ -54,15 +54,15 @@ static class VolumeGroupParts
             growth, new StorageProbe(domain.Uuid, membership, maps, active), policy, ThisHost.BootClock,
             new MonitorInstruments(metrics.Meter), log)
         {
-            Roll = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
+            Store = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
             SpareBytes = () => growth.SpareBytes,
         };
         var exporter = new VolumeExporter(
-            domain, maps, active, way.Server(node.GuestGroup),
+            domain, maps, active, dataPath.Server(node.GuestGroup),
             volume => growth.ForHeldWrites(volume, size => guests.Grew(new VolumeKey(domain.Uuid, volume), size)),
             node.Sockets, TimeSpan.FromSeconds(options.HoldLimitSeconds), ThisHost.BootClock, new ExportMetrics(metrics.Meter), log)
         {
-            Mapped = mapped, PrefersSockets = way.PrefersSockets,
+            Mapped = mapped, PrefersSockets = dataPath.PrefersSockets,
         };
         var activator = new VolumeActivator(domain, membership, maps, active, exporter, ThisHost.BootClock, log);
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
@@ -81,7 +81,7 @@ static class VolumeGroupParts
         {
             Space = space, Background = [new("path monitoring", paths.RunAsync), new("metadata archive", metadata.RunAsync)],
             WarmUpCommit = CommitWarmup.RunAsync,
-            DataPath = way.Describe(),
+            DataPath = dataPath.Describe(),
             Guard = () => GuardHolds(options, domain, activator, log),
         };
     }
@@ -114,7 +114,7 @@ static class VolumeGroupParts
             OnUnknown = () => metrics.CommitsUnacknowledged.Add(1),
             OnExtend = metrics.Extended,
             OnExtendRefused = refused.Note,
-            OnGroup = (group, given) => space.Saw(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
+            OnGroup = (group, given) => space.Observe(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
             OnFence = (succeeded, what) =>
             {
                 node.Log.Warn(what);

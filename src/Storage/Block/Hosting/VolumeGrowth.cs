@@ -29,23 +29,23 @@ sealed class VolumeGrowth(
     public long SpareBytes { get; private set; }
 
     /// <exception cref="Refusal">The volume was not extended, or the new segments were not loaded.</exception>
-    public async Task<ExtendVolumeReply> GrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson = false)
+    public async Task<ExtendVolumeReply> GrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator = false)
     {
-        var (reply, refusal) = await TryGrowAsync(volume, absoluteBytes, stop, byPerson);
+        var (reply, refusal) = await TryGrowAsync(volume, absoluteBytes, stop, byOperator);
         return reply ?? throw refusal!;
     }
 
     /// <returns>The reply that was loaded, or the refusal.</returns>
-    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryGrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson = false)
+    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryGrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator = false)
     {
         var asked = Refusals?.Now;
-        var answer = await TryOnceAsync(volume, absoluteBytes, stop, byPerson);
+        var answer = await TryOnceAsync(volume, absoluteBytes, stop, byOperator);
         try
         {
             // The SPM allocates only on the devices that the request lists, so retry if a new device has been added.
-            if (answer.Refusal?.Code == RefusalCode.NoSpace && await segments.LookForDevicesAsync())
+            if (answer.Refusal?.Code == RefusalCode.NoSpace && await segments.ScanDevicesAsync())
             {
-                answer = await TryOnceAsync(volume, absoluteBytes, stop, byPerson);
+                answer = await TryOnceAsync(volume, absoluteBytes, stop, byOperator);
             }
         }
         catch (Refusal refusal)
@@ -53,7 +53,7 @@ sealed class VolumeGrowth(
             answer = (null, refusal);
         }
         SpareBytes = answer.Reply is { } reply ? reply.SpareBytes ?? 0 : answer.Refusal?.Code == RefusalCode.NoSpace ? 0 : SpareBytes;
-        if (!byPerson)
+        if (!byOperator)
         {
             Refusals?.Note(volume, answer.Refusal, asked);
         }
@@ -61,16 +61,16 @@ sealed class VolumeGrowth(
     }
 
     /// <remarks>Returns refusals instead of throwing them, because without an SPM every guest is refused several times a second.</remarks>
-    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryOnceAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byPerson)
+    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryOnceAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator)
     {
         var route = leader();
-        if (route is LeaderRoute.Nobody nobody)
+        if (route is LeaderRoute.None none)
         {
-            return (null, Refusal.Unavailable(nobody.Why));
+            return (null, Refusal.Unavailable(none.Why));
         }
         var highestEpoch = volumes.Find(volume)?.Export.Table.Epoch;
         var request = new ExtendVolumeRequest(
-            absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), domain.Devices.Seen, byPerson)
+            absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), domain.Devices.Seen, byOperator)
         {
             Volume = $"{volume}",
         };
@@ -87,7 +87,7 @@ sealed class VolumeGrowth(
             return (objection ?? await LoadAsync(volume, absoluteBytes, reply)) is { } refusal ? (null, refusal) : (reply, null);
         }
         catch (Refusal capped)
-            when (capped.Code == RefusalCode.Invalid && !byPerson && absoluteBytes > volumes.Find(volume)?.NominalBytes)
+            when (capped.Code == RefusalCode.Invalid && !byOperator && absoluteBytes > volumes.Find(volume)?.NominalBytes)
         {
             return (null, Refusal.NoSpace(
                 "its image is fragmented, and the SPM runs an earlier release, which does not extend it beyond 1.1 times its virtual "
@@ -95,7 +95,7 @@ sealed class VolumeGrowth(
         }
         catch (Refusal refusal)
         {
-            return (null, refusal.Silence is { } why && route is LeaderRoute.There { Silence: { } spm } ? Refusal.Unavailable(spm.Describe(why)) : refusal);
+            return (null, refusal.TransportError is { } why && route is LeaderRoute.There { Silence: { } spm } ? Refusal.Unavailable(spm.Describe(why)) : refusal);
         }
     }
 

@@ -13,7 +13,7 @@ namespace OvirtSpm.Storage.Block.Kernel;
 /// <remarks>
 /// The node sends a heartbeat every second. When it stops, the shell resumes the holds, whose "error" tables fail the requests (R17); a
 /// recovered or restarted node suspends them again. If the node exits, the shell first waits up to one hold limit for a restart, and then
-/// exits too. A write thus waits at most one more hold limit, or <see cref="LeastSilence"/> if that is longer, and at most 115 s in total,
+/// exits too. A write thus waits at most one more hold limit, or <see cref="MinSilence"/> if that is longer, and at most 115 s in total,
 /// unless a restarted node is also slow to take it over.
 /// The guard is a shell because a second .NET process would cost another runtime on each host, and could hang in the same way. The kernel
 /// has no timer that resumes a map.
@@ -23,7 +23,7 @@ sealed class HoldGuard : IDisposable
     static readonly TimeSpan Beat = TimeSpan.FromSeconds(1);
 
     /// <summary>The minimum heartbeat timeout, so that a busy node is not mistaken for a hung one.</summary>
-    static readonly TimeSpan LeastSilence = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan MinSilence = TimeSpan.FromSeconds(5);
 
     /// <summary>Below the 120 s after which a Linux guest reports hung tasks.</summary>
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(115);
@@ -64,29 +64,29 @@ sealed class HoldGuard : IDisposable
     readonly Lock gate = new();
     readonly Func<Process> launch;
     readonly ITimer timer;
-    readonly Func<bool> lives;
+    readonly Func<bool> isServing;
     readonly ILogger log;
     Process shell;
     string? missing;
     bool isDisposed;
 
-    HoldGuard(Func<Process> launch, Func<bool> lives, TimeProvider clock, ILogger log)
+    HoldGuard(Func<Process> launch, Func<bool> isServing, TimeProvider clock, ILogger log)
     {
-        (this.launch, this.lives, this.log, shell) = (launch, lives, log, launch());
-        timer = clock.CreateTimer(_ => Say(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        (this.launch, this.isServing, this.log, shell) = (launch, isServing, log, launch());
+        timer = clock.CreateTimer(_ => SendHeartbeat(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         timer.Change(Beat, Timeout.InfiniteTimeSpan);
     }
 
-    /// <param name="livesWhile">A file that a running node keeps locked.</param>
+    /// <param name="lockFile">A file that a running node keeps locked.</param>
     /// <param name="maps">The UUID prefix of the domain's maps.</param>
-    /// <param name="lives">Whether the node is handling held writes itself. Heartbeats are sent only while it is.</param>
+    /// <param name="isServing">Whether the node is handling held writes itself. Heartbeats are sent only while it is.</param>
     /// <exception cref="Refusal">The shell cannot be started, or a tool is missing.</exception>
-    public static HoldGuard Start(TimeSpan holdLimit, string livesWhile, string maps, Func<bool> lives, TimeProvider clock, ILogger log, string dmsetup = "dmsetup")
+    public static HoldGuard Start(TimeSpan holdLimit, string lockFile, string maps, Func<bool> isServing, TimeProvider clock, ILogger log, string dmsetup = "dmsetup")
     {
-        var patience = holdLimit < LongestWait - holdLimit ? holdLimit : LongestWait - holdLimit;
-        var silence = patience > LeastSilence ? patience : LeastSilence;
-        string[] arguments = ["bash", "-c", Script, "spm-hold-guard", Seconds(silence), Seconds(patience), livesWhile, maps, dmsetup];
-        return new HoldGuard(() => Launch(arguments), lives, clock, log);
+        var restartWait = holdLimit < LongestWait - holdLimit ? holdLimit : LongestWait - holdLimit;
+        var silence = restartWait > MinSilence ? restartWait : MinSilence;
+        string[] arguments = ["bash", "-c", Script, "spm-hold-guard", Seconds(silence), Seconds(restartWait), lockFile, maps, dmsetup];
+        return new HoldGuard(() => Launch(arguments), isServing, clock, log);
     }
 
     /// <returns>A missing program that <see cref="Start"/> requires; null if all are installed.</returns>
@@ -116,7 +116,7 @@ sealed class HoldGuard : IDisposable
         shell.StandardInput.BaseStream.Dispose();
     }
 
-    void Say()
+    void SendHeartbeat()
     {
         lock (gate)
         {
@@ -130,7 +130,7 @@ sealed class HoldGuard : IDisposable
                 {
                     Replace();
                 }
-                else if (lives())
+                else if (isServing())
                 {
                     shell.StandardInput.BaseStream.Write("\n"u8);
                 }
@@ -169,7 +169,7 @@ sealed class HoldGuard : IDisposable
         try
         {
             var shell = Process.Start(new ProcessStartInfo("setsid", arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
-            return shell.StandardOutput.ReadLine() is var said && said == IsReady ? shell : throw Refused(said ?? "bash not found");
+            return shell.StandardOutput.ReadLine() is var line && line == IsReady ? shell : throw Refused(line ?? "bash not found");
         }
         catch (Win32Exception failed)
         {

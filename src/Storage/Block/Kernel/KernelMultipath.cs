@@ -18,8 +18,8 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
             {
                 return null;
             }
-            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } told
-                ? MultipathMap.Parse(told.Name, wwid, told.Table, told.Status, NameOf)
+            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
+                ? MultipathMap.Parse(state.Name, wwid, state.Table, state.Status, NameOf)
                 : null;
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)

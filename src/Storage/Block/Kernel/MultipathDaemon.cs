@@ -17,11 +17,11 @@ sealed class MultipathDaemon(TimeProvider clock, string socket = MultipathDaemon
     /// <summary>Longer than any map list.</summary>
     const int LongestAnswer = 16 << 20;
 
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);
 
     public async Task<QueueLimit> QueueLimitAsync(string map, CancellationToken stop)
     {
-        using var limit = new CancellationTokenSource(Patience, clock);
+        using var limit = new CancellationTokenSource(ReplyTimeout, clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
         try
         {

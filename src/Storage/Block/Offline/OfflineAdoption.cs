@@ -20,7 +20,7 @@ static class OfflineAdoption
         {
             return already;
         }
-        await AdoptionPlan.MakeAsync(domain, options); // validate before acquiring a host id
+        await AdoptionPlan.CreateAsync(domain, options); // validate before acquiring a host id
         var tenure = await OvirtDomainLease.TakeAsync(new LunLeases(domain), ports, options, What, stop);
         try
         {
@@ -41,7 +41,7 @@ static class OfflineAdoption
         {
             return already;
         }
-        var plan = await AdoptionPlan.MakeAsync(domain, options);
+        var plan = await AdoptionPlan.CreateAsync(domain, options);
         var opened = await lun.OpenStoreAsync(ports.WallClock, Environment.MachineName);
         if (opened is not OpenOutcome.Opened { Store: var store } || store.Current.Version != domain.Group.Version)
         {

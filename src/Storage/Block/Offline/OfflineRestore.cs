@@ -73,12 +73,12 @@ static class OfflineRestore
         var named = string.Join("; ", losses);
         if (acceptsLoss)
         {
-            ports.Say($"warning: these disks lose data: {named}");
+            ports.Report($"warning: these disks lose data: {named}");
             return kept;
         }
         if (read.Group is null && newest is not null && domain.MovedSince(newest) is null)
         {
-            ports.Say($"the file is outdated: {named}. Restoring {newest.Version} instead, which the journal locates on the LUN");
+            ports.Report($"the file is outdated: {named}. Restoring {newest.Version} instead, which the journal locates on the LUN");
             return newest;
         }
         throw Refusal.Conflict($"{domain.Path}: {What}, because disks would lose data: {named}. "

@@ -10,7 +10,7 @@ static class RestoreLosses
     public static async Task<List<string>> FindAsync(PoolDomain domain, VolumeGroup dump, VolumeGroup? newest)
     {
         List<string> losses = [];
-        await domain.Lun.Others.LookAsync(newest ?? dump);
+        await domain.Lun.Others.DiscoverAsync(newest ?? dump);
         var view = await DomainView.ReadAsync(domain, newest ?? dump);
         foreach (var volume in view.Volumes.Where(volume => volume.Tags is { Initializing: false, Removal: RemovalMark.None }))
         {

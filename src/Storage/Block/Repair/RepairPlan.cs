@@ -69,7 +69,7 @@ sealed class RepairPlan
             faults[volume.Uuid] = SlotRepair.IsGuessed(volume)
                 ? "its slot was lost, so its name, format and size are guesses. "
                     + $"To accept them: spm volume set {volume.Name} --legality legal"
-                : !volume.MayGoOn ? string.Join("; ", volume.Problems.Select(problem => problem.Text))
+                : !volume.MayStayActive ? string.Join("; ", volume.Problems.Select(problem => problem.Text))
                 : Domain.Devices.Missing(view.Group, view.Group.Find(volume.Name)!) is { } device
                     ? $"{device} is not visible. If it has lost its label, specify it with --device" : await view.HeaderFaultAsync(volume);
         }

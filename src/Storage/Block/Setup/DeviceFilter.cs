@@ -5,7 +5,7 @@ namespace OvirtSpm.Storage.Block.Setup;
 /// <summary>lvm2's <c>global_filter</c>: which devices it opens.</summary>
 static class DeviceFilter
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Builds a filter pattern that rejects exactly this name.</summary>
     public static string Rejecting(string name) => $"r|^{Regex.Replace(name, "[.+]", "[$0]")}$|";
@@ -18,7 +18,7 @@ static class DeviceFilter
     /// one name is rejected and none is accepted.
     /// </summary>
     /// <returns>Whether the device is rejected and, if a pattern explicitly accepts it, that pattern and the matching name.</returns>
-    public static (bool Rejected, string? AcceptedBy, string? AcceptedName) Judge(IReadOnlyList<string> patterns, IReadOnlyList<string> names)
+    public static (bool Rejected, string? AcceptedBy, string? AcceptedName) Evaluate(IReadOnlyList<string> patterns, IReadOnlyList<string> names)
     {
         var rejected = false;
         foreach (var name in names)
@@ -41,7 +41,7 @@ static class DeviceFilter
         var end = pattern.Length > 2 ? pattern.LastIndexOf(Closing(pattern[1])) : -1;
         try
         {
-            return end > 1 && pattern[0] is 'a' or 'r' && Regex.IsMatch(name, pattern[2..end], RegexOptions.CultureInvariant, Patience);
+            return end > 1 && pattern[0] is 'a' or 'r' && Regex.IsMatch(name, pattern[2..end], RegexOptions.CultureInvariant, MatchTimeout);
         }
         catch (ArgumentException)
         {

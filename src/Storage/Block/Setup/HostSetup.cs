@@ -31,22 +31,22 @@ static partial class HostSetup
         }
         if (local.Find(Filter) is { } own)
         {
-            return luns.All(lun => DeviceFilter.Judge(own, lun.Names).Rejected)
+            return luns.All(lun => DeviceFilter.Evaluate(own, lun.Names).Rejected)
                 ? new HostPlan.Nothing($"lvmlocal.conf already rejects them in its own {Filter}")
                 : throw Refusal.Conflict($"lvmlocal.conf has its own {Filter}, which is not replaced. Insert these before its patterns: "
                     + $"{string.Join(", ", luns.SelectMany(Wanted).Select(pattern => $"\"{pattern}\""))}.");
         }
         var others = conf.Find(Filter) ?? [];
-        if (block.Lines.Count == 0 && luns.All(lun => DeviceFilter.Judge(others, lun.Names).Rejected))
+        if (block.Lines.Count == 0 && luns.All(lun => DeviceFilter.Evaluate(others, lun.Names).Rejected))
         {
             return new HostPlan.Nothing($"{Filter} in lvm.conf already rejects them");
         }
         // Skip LUNs that are already rejected. One rejected name suffices, and udev adds another name once a LUN has a PV label.
-        var open = luns.Where(lun => !DeviceFilter.Judge([.. block.Patterns, .. others], lun.Names).Rejected);
+        var open = luns.Where(lun => !DeviceFilter.Evaluate([.. block.Patterns, .. others], lun.Names).Rejected);
         List<string> ours = [.. block.Patterns.Concat(open.SelectMany(Wanted)).Distinct().Order(StringComparer.Ordinal)];
         foreach (var lun in luns)
         {
-            if (DeviceFilter.Judge([.. ours, .. others], lun.Names) is { Rejected: false } judged)
+            if (DeviceFilter.Evaluate([.. ours, .. others], lun.Names) is { Rejected: false } judged)
             {
                 throw Refusal.Conflict($"{lun.Path} would remain visible to lvm2: its name {judged.AcceptedName} is accepted by "
                     + $"'{judged.AcceptedBy}' in {Filter} of lvm.conf, and one accepted name is enough. Remove or narrow that pattern; "
@@ -98,12 +98,12 @@ static partial class HostSetup
     static bool UsesDevicesFile(LvmSettings conf, LvmSettings local, byte[] text)
     {
         const string Name = "devices/use_devicesfile";
-        var said = (local.Find(Name) ?? conf.Find(Name))?.FirstOrDefault()
+        var setting = (local.Find(Name) ?? conf.Find(Name))?.FirstOrDefault()
             ?? (BuiltIn().Match(Encoding.Latin1.GetString(text)) is { Success: true } shown ? shown.Groups[1].Value : null);
-        return said is null
+        return setting is null
             ? throw Refusal.Conflict("this host has a devices file, but lvm.conf does not specify whether lvm2 uses it. "
                 + $"Set {Name} = 1 or 0 in lvm.conf ('lvmconfig --typeconfig full {Name}' shows the current value), then try again.")
-            : said != "0";
+            : setting != "0";
     }
 
     [GeneratedRegex(@"^[ \t]*#[ \t]*use_devicesfile[ \t]*=[ \t]*([01])[ \t]*\r?$", RegexOptions.Multiline | RegexOptions.CultureInvariant)]

@@ -12,7 +12,7 @@ sealed record LunCandidate(string Path, long SizeBytes, string? Holds);
 sealed class LunCandidates(string sysfs = "/sys")
 {
     /// <summary>How much of each end of a LUN is checked for data.</summary>
-    const int LookedAtBytes = 1 << 20;
+    const int ProbeBytes = 1 << 20;
 
     /// <summary>Components of the sysfs path that identify an iSCSI, Fibre Channel or SAS disk.</summary>
     static readonly string[] shared = ["/session", "/rport-", "/end_device-"];
@@ -25,7 +25,7 @@ sealed class LunCandidates(string sysfs = "/sys")
         {
             try
             {
-                found.Add(await LookAsync(path));
+                found.Add(await InspectAsync(path));
             }
             catch (Exception closed) when (closed is Refusal or IOException)
             {
@@ -44,7 +44,7 @@ sealed class LunCandidates(string sysfs = "/sys")
     }
 
     /// <exception cref="Refusal">The LUN cannot be opened, or is in use.</exception>
-    public static async Task<LunCandidate> LookAsync(string path, int? sectorSize = null)
+    public static async Task<LunCandidate> InspectAsync(string path, int? sectorSize = null)
     {
         using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
         DeviceOpening.RefuseUsed(lun.Path);
@@ -58,7 +58,7 @@ sealed class LunCandidates(string sysfs = "/sys")
     /// </summary>
     static async Task<bool> IsBlankAsync(IPvArea lun)
     {
-        var part = new byte[Math.Min(LookedAtBytes, lun.SizeBytes / lun.SectorSize * lun.SectorSize)];
+        var part = new byte[Math.Min(ProbeBytes, lun.SizeBytes / lun.SectorSize * lun.SectorSize)];
         foreach (var offset in (long[])[0, lun.SizeBytes / lun.SectorSize * lun.SectorSize - part.Length])
         {
             await lun.ReadAsync(offset, part);

@@ -15,7 +15,7 @@ static class LunPreparation
             await PoolDomain.OpenAsync(open);
             return await PlanAsync(given!, [.. open.DevicePaths], sectorSize, []);
         }
-        var lun = given is not null ? await LunCandidates.LookAsync(given, sectorSize) : await new LunCandidates().ChooseAsync();
+        var lun = given is not null ? await LunCandidates.InspectAsync(given, sectorSize) : await new LunCandidates().ChooseAsync();
         return lun.Holds is not { } there
             ? await PlanAsync(lun.Path, [lun.Path], sectorSize, [["LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, empty"]])
             : throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "

@@ -11,7 +11,7 @@ static class LvmLuns
     {
         try
         {
-            return HostSetup.Plan(new LvmFolder("/").Read(), await LookAsync(devices, sectorSize));
+            return HostSetup.Plan(new LvmFolder("/").Read(), await InspectAsync(devices, sectorSize));
         }
         catch (Refusal absent) when (absent.Code == RefusalCode.NotFound)
         {
@@ -22,7 +22,7 @@ static class LvmLuns
     /// <remarks>
     /// Accepts only devices of a storage domain and disks without an LVM label: hiding any other PV could keep the host from booting.
     /// </remarks>
-    public static async Task<IReadOnlyList<HostLun>> LookAsync(string[] paths, int? sectorSize)
+    public static async Task<IReadOnlyList<HostLun>> InspectAsync(string[] paths, int? sectorSize)
     {
         var (found, members, labels) = (new List<HostLun>(), new HashSet<string>(), new List<(string Path, string Pv)>());
         foreach (var path in paths)

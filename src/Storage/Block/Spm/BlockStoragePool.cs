@@ -37,14 +37,14 @@ sealed class BlockStoragePool : LeadingPool
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
-        removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Say).Add);
+        removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
         disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(
             term, maps, () => membership.Generation, imager, removal, work, GrowthPolicy.Default, choice, clock, membership.Identity.Name);
         extension = new VolumeExtension(term, maps, () => membership.Generation, imager, WriterOfAsync)
         {
-            GaveToGuest = counters.GaveToGuest,
+            OnGuestExtend = counters.AllocatedToGuest,
         };
         var images = new ImageChanges(work, imager, GrowthPolicy.Default);
         var live = new LiveOperations(
@@ -150,7 +150,7 @@ sealed class BlockStoragePool : LeadingPool
     }
 
     async Task<GuardReply> GuardAsync(bool? wanted) => wanted is { } on
-        ? await GuardSetting.SetAsync(term, on, membership.StrangersOnDiskAsync) : DomainGuard.Describe(term.Domain, term.Volumes.Group);
+        ? await GuardSetting.SetAsync(term, on, membership.ForeignHostsOnDiskAsync) : DomainGuard.Describe(term.Domain, term.Volumes.Group);
 
     async Task<DeleteVolumeReply> RemoveAsync(VolumeInfo volume, DeleteVolumeRequest request, RequestId? id, IProgress<double>? progress)
     {

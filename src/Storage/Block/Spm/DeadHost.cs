@@ -53,7 +53,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
                 continue;
             }
             // Recheck the host id immediately before each write: the host may have rejoined, and its entries are then live.
-            if (!await membership.IsStillAsync(host.View))
+            if (!await membership.IsUnchangedAsync(host.View))
             {
                 throw Refusal.Conflict($"{host} has rejoined. No further changes were made; deactivate its volumes on that host.");
             }
@@ -62,11 +62,11 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
             await fenced.WriteAsync(write.Sector.OffsetBytes, write.Sector.Bytes);
             map = write.Next;
         }
-        if (await membership.IsStillAsync(host.View))
+        if (await membership.IsUnchangedAsync(host.View))
         {
             await new MemberRecordStore(term.Domain).CloseAsync(host.Id, host.View.Generation, fenced);
         }
-        log.Say(
+        log.Info(
             $"{host} was confirmed dead: " +
             $"{(cleared.Count > 0 ? $"slots {string.Join(", ", cleared)} are free again" : "it had no active volumes")}"
             + (repaired > 0 ? $", {repaired} unreadable parts of its activation map rewritten" : ""));

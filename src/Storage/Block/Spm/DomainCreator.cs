@@ -217,7 +217,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         }
         await lun.Data.FlushAsync();
         ILeaseArea Window(SpecialVolume special) => lun.Window(Start(group, special), special.RealBytes);
-        await new NewGround(
+        await new NewControlArea(
             Window(SpecialVolumes.Ids), Window(SpecialVolumes.Leases), Window(SpecialVolumes.ExternalLeases), Window(SpecialVolumes.Spm), options.Domain, NewGuid())
             .FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
     }

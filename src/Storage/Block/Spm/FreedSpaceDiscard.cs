@@ -8,9 +8,9 @@ namespace OvirtSpm.Storage.Block.Spm;
 sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline, TimeProvider clock, ILogger log)
 {
     /// <summary>How long a request waits before the discard continues in the background; well below the clients' timeout.</summary>
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan ForegroundWait = TimeSpan.FromSeconds(3);
 
-    readonly SemaphoreSlim one = new(1);
+    readonly SemaphoreSlim gate = new(1);
 
     /// <param name="before">The volume as it was. Extents that it still has are skipped.</param>
     public async Task AfterAsync(LogicalVolume? before)
@@ -18,14 +18,14 @@ sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline,
         if (before is { IsLinear: true } && SpaceTags.Parse(term.Volumes.Group.Tags).Discards)
         {
             var discarding = DiscardAsync(before);
-            await (isOffline ? discarding : Task.WhenAny(discarding, Task.Delay(Patience, clock)));
+            await (isOffline ? discarding : Task.WhenAny(discarding, Task.Delay(ForegroundWait, clock)));
         }
     }
 
     async Task DiscardAsync(LogicalVolume before)
     {
         var runs = before.Runs.OrderBy(run => (run.PvIndex, run.Start)).ToList();
-        await one.WaitAsync();
+        await gate.WaitAsync();
         try
         {
             for (TrimRequest? next = new(); next is not null;)
@@ -39,7 +39,7 @@ sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline,
         }
         finally
         {
-            one.Release();
+            gate.Release();
         }
     }
 }

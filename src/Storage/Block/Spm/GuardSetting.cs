@@ -5,14 +5,14 @@ namespace OvirtSpm.Storage.Block.Spm;
 /// </summary>
 static class GuardSetting
 {
-    /// <param name="strangers">R23: returns the host ids that are held without an ovirt-spm host record.</param>
-    public static async Task<GuardReply> SetAsync(SpmTerm term, bool on, Func<Task<IReadOnlyList<HostHolder>>> strangers)
+    /// <param name="foreignHosts">R23: returns the host ids that are held without an ovirt-spm host record.</param>
+    public static async Task<GuardReply> SetAsync(SpmTerm term, bool on, Func<Task<IReadOnlyList<HostHolder>>> foreignHosts)
     {
         var (domain, what) = (term.Domain, $"the guard was not turned {(on ? "on" : "off")}");
         Check(domain, term.Volumes.Group, on);
-        if (on && await StrangerAsync(strangers) is { } stranger)
+        if (on && await ForeignHostAsync(foreignHosts) is { } foreignHost)
         {
-            throw Hidden(stranger);
+            throw Hidden(foreignHost);
         }
         var id = DomainGuard.SystemIdOf(domain);
         var result = await term.Worker.SubmitAsync($"turn the guard {(on ? "on" : "off")}", draft =>
@@ -39,6 +39,6 @@ static class GuardSetting
             $"the guard was not turned on: {why}. oVirt hosts discover domains through lvm2 and would no longer find this one. " +
             "Hide the LUN from lvm2 on each host instead: 'spm host setup'.");
 
-    static async Task<string?> StrangerAsync(Func<Task<IReadOnlyList<HostHolder>>> strangers) => await strangers() is [var first, ..]
+    static async Task<string?> ForeignHostAsync(Func<Task<IReadOnlyList<HostHolder>>> foreignHosts) => await foreignHosts() is [var first, ..]
         ? $"{first.Name} is held by a program without a host record: oVirt, or a node that is just starting" : null;
 }

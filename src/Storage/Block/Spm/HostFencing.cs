@@ -6,9 +6,9 @@ namespace OvirtSpm.Storage.Block.Spm;
 /// <param name="power">Null where no host can be fenced.</param>
 sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power, PoolCounters counters, TimeProvider clock)
 {
-    readonly SemaphoreSlim turn = new(1);
+    readonly SemaphoreSlim gate = new(1);
 
-    /// <summary>When the last attempt on each host id failed. Guarded by <see cref="turn"/>.</summary>
+    /// <summary>When the last attempt on each host id failed. Guarded by <see cref="gate"/>.</summary>
     readonly Dictionary<int, TimeSpan> failedAt = [];
 
     TimeSpan Now => clock.GetElapsedTime(0);
@@ -16,12 +16,12 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     public IEnumerable<string> Warnings =>
         from tried in FenceAttempts.In(term.Volumes.Group.Tags)
         where membership.Keeper?.Hosts.Find(tried.Host) is { State: not HostState.Free } seen && seen.Generation == tried.Generation
-        select $"fencing of {KnownHost.Call(tried.Host, membership.RecordOf(tried.Host, tried.Generation)?.Name)} has not succeeded"
+        select $"fencing of {KnownHost.Label(tried.Host, membership.RecordOf(tried.Host, tried.Generation)?.Name)} has not succeeded"
             + $"{(tried.Count >= FenceAttempts.Limit ? ", and is not repeated automatically" : " yet")}. {Advice(tried.Host)}";
 
     public async Task<FenceHostReply> FenceAsync(FenceHostRequest request)
     {
-        await turn.WaitAsync();
+        await gate.WaitAsync();
         try
         {
             await membership.RefreshRecordsAsync();
@@ -49,7 +49,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
         finally
         {
-            turn.Release();
+            gate.Release();
         }
     }
 
@@ -97,7 +97,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             throw Refusal.Conflict($"{host} is not fenced: its machine answers at {host.Record!.Url}, so its guests may be running.");
         }
-        if (!await membership.IsStillAsync(host.View))
+        if (!await membership.IsUnchangedAsync(host.View))
         {
             throw Refusal.Conflict($"{host} is not fenced: it has rejoined.");
         }
@@ -176,7 +176,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         var before = await keeper.PeekAsync(host.Id);
         var silence = (before?.OwnerGeneration, before?.Timestamp) == (host.View.Generation, host.View.Timestamp)
             ? Now - host.View.Since : TimeSpan.Zero;
-        await Pause.ForAsync(LeaseTiming.CopyShowsAfter(Timeout(host)) - silence, clock, CancellationToken.None);
+        await Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
         var sign = await fence.ProbeAsync(host.Record!) != HostSign.Silent ? $"its machine still answers at {host.Record!.Url}"
             : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
         if (sign is not null)

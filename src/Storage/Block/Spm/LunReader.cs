@@ -130,7 +130,7 @@ sealed class LunReader(ILun lun) : IStoragePool
             // R23: this process would still access the special volumes at their old offsets.
             throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --lun'.");
         }
-        domain.Seen.Saw(group);
+        domain.Seen.Observe(group);
         return group;
     }
 

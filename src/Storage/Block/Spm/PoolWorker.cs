@@ -51,7 +51,7 @@ sealed class PoolWorker(
     public async Task RunAsync()
     {
         using var ended = new CancellationTokenSource();
-        var asking = AskForScrubsAsync(ended.Token);
+        var scheduling = ScheduleScrubsAsync(ended.Token);
         try
         {
             await WriteAsync();
@@ -59,7 +59,7 @@ sealed class PoolWorker(
         finally
         {
             ended.Cancel();
-            await asking;
+            await scheduling;
         }
         if (journal is not null && fence.ClosedBecause is null)
         {
@@ -76,7 +76,7 @@ sealed class PoolWorker(
         }
     }
 
-    async Task AskForScrubsAsync(CancellationToken ended)
+    async Task ScheduleScrubsAsync(CancellationToken ended)
     {
         try
         {
@@ -122,7 +122,7 @@ sealed class PoolWorker(
                     {
                         scrubQueued = false;
                         await ScrubAsync();
-                        counters.Saw(store.Current);
+                        counters.ReportGroup(store.Current);
                         if (journal is not null && batch.Count == 0 && fence.ClosedBecause is null)
                         {
                             await journal.AppendAsync(fence);
@@ -142,7 +142,7 @@ sealed class PoolWorker(
                     Defects.Note(broken, "a commit");
                     // R6: it is unknown which writes reached the storage, so this epoch writes no more. Requests that were already answered
                     // keep their result.
-                    Doubt();
+                    RecordUnknownOutcome();
                     fence.Close($"a commit failed: {broken.Message}");
                     batch.ForEach(request => request.Complete(new PoolResult.Unknown(broken.Message)));
                     throw;
@@ -213,12 +213,12 @@ sealed class PoolWorker(
         Count(found, settled is TakeOverOutcome.TakenOver { Restored: true });
         if (settled is TakeOverOutcome.TakenOver taken)
         {
-            seen?.Saw(taken.Group);
+            seen?.Observe(taken.Group);
             return true;
         }
         if (settled is TakeOverOutcome.Unknown)
         {
-            Doubt();
+            RecordUnknownOutcome();
         }
         fence.Close(settled is TakeOverOutcome.EpochNotAbove { EpochOnDisk: var epoch }
             ? $"the metadata on the LUN has epoch {epoch}: another host is SPM"
@@ -255,7 +255,7 @@ sealed class PoolWorker(
         }
     }
 
-    void Doubt()
+    void RecordUnknownOutcome()
     {
         counters.Unknown();
         seen?.Doubt();
@@ -271,7 +271,7 @@ sealed class PoolWorker(
             if (!changed)
             {
                 var records = accepted.SelectMany(a => a.Request.Records.Where(record => record is not JournalRecord.Answered)).ToList();
-                journal?.Later(records);
+                journal?.Enqueue(records);
                 // An operation that begins without a metadata change may take its first step only after its journal record is durable.
                 if (journal is not null && records.Exists(record => record is JournalRecord.Begun) && !await journal.AppendAsync(fence))
                 {
@@ -297,10 +297,10 @@ sealed class PoolWorker(
             switch (await store.CommitAsync(draft, fence, Description(batch)))
             {
                 case CommitOutcome.Committed done:
-                    seen?.Saw(done.Group);
+                    seen?.Observe(done.Group);
                     DiagnosticLog.Commits.Debug($"seqno {done.Group.Seqno} took {clock.GetElapsedTime(started).TotalMilliseconds:0.0} ms");
                     counters.Committed(accepted.Count, clock.GetElapsedTime(started));
-                    counters.Saw(done.Group);
+                    counters.ReportGroup(done.Group);
                     Answer(accepted, edit => new PoolResult.Done(edit, done.Group, fence.Epoch));
                     return;
                 case CommitOutcome.ForeignWrite foreign when attempt == 1:
@@ -323,7 +323,7 @@ sealed class PoolWorker(
                     return;
                 case CommitOutcome.Unknown unknown:
                     // R1, R6: the outcome is unknown, so nothing is acknowledged and this epoch writes no more.
-                    Doubt();
+                    RecordUnknownOutcome();
                     fence.Close(unknown.Reason);
                     Answer(accepted, _ => new PoolResult.Unknown(unknown.Reason));
                     return;

@@ -35,7 +35,7 @@ sealed class VolumeCreation(
         {
             wanted = wanted with { Parent = below.Uuid, Sequence = below.Slot!.Sequence + 1 };
         }
-        return await AloneAsync(wanted, async () =>
+        return await ExclusivelyAsync(wanted, async () =>
             await AlreadyThereAsync(wanted, isCopy: outside is null) ?? await CreateAsync(wanted, origin, id, new Filling(progress ?? new Progress<double>(), stop)));
     }
 
@@ -59,12 +59,12 @@ sealed class VolumeCreation(
     {
         var slot = arrival.Volume.Slot;
         var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
-        return AloneAsync(wanted, () => term.Volumes.Find(wanted.Uuid) is null
+        return ExclusivelyAsync(wanted, () => term.Volumes.Find(wanted.Uuid) is null
             ? CreateAsync(wanted, arrival, null, new Filling(new Progress<double>(), stop))
             : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed."));
     }
 
-    async Task<VolumeInfo> AloneAsync(VolumeSpec wanted, Func<Task<VolumeInfo>> create)
+    async Task<VolumeInfo> ExclusivelyAsync(VolumeSpec wanted, Func<Task<VolumeInfo>> create)
     {
         lock (guard)
         {
@@ -76,7 +76,7 @@ sealed class VolumeCreation(
         try
         {
             var there = await create();
-            Fenced(wanted); // R1: acknowledge only while the term is valid
+            CheckFence(wanted); // R1: acknowledge only while the term is valid
             return there;
         }
         finally
@@ -145,7 +145,7 @@ sealed class VolumeCreation(
             var segments = VolumeExtension.Segments(group, group.Find(wanted.Name)!);
             await FillAsync(wanted, origin, segments, filling);
             filling.Stop.ThrowIfCancellationRequested();
-            Fenced(wanted);
+            CheckFence(wanted);
             await ResourceFormat.InitialiseAsync(
                 new FencedArea(term.Domain.Leases, term.Fence), SlotGeometry.LeaseOffsetBytes(slot), term.Domain.Geometry, term.Domain.Lockspace, wanted.Name);
             await new SlotStore(new FencedArea(term.Domain.Slots, term.Fence), term.Domain.Uuid).WriteAsync(slot, wanted.Uuid, SlotOf(wanted, origin));
@@ -239,15 +239,15 @@ sealed class VolumeCreation(
                 break;
             case (ImageOrigin.CopyOf { Chain: var chain }, _):
                 var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);
-                await GrowingAsync(wanted, copy, (into, grow) =>
+                await FillAndGrowAsync(wanted, copy, (into, grow) =>
                     imager.Content.CopyAsync([.. chain.Select(work.Layer)], into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
                 break;
             case (ImageOrigin.FileOf { Source: var file }, _):
                 var target = await TargetAsync(wanted, segments, file.VirtualSizeBytes);
-                await GrowingAsync(wanted, target, (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                await FillAndGrowAsync(wanted, target, (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
                 break;
             case (ImageOrigin.Sent { Upload: var upload }, _):
-                await GrowingAsync(wanted, await TargetAsync(wanted, segments, upload.SizeBytes), async (into, grow) =>
+                await FillAndGrowAsync(wanted, await TargetAsync(wanted, segments, upload.SizeBytes), async (into, grow) =>
                 {
                     await using var disk = await imager.Transfer.OpenAsync(into, grow, term.Fence.MayWrite, filling.Stop);
                     await upload.RunAsync(disk, term.Fence.MayWrite, filling.Progress, filling.Stop);
@@ -268,20 +268,20 @@ sealed class VolumeCreation(
     }
 
     /// <summary>Prepares the new volume as the target of a copy.</summary>
-    /// <param name="comingBytes">The size of the source. The rest of the volume is not copied and must read as zeros.</param>
-    async Task<ImageLayer> TargetAsync(VolumeSpec wanted, IReadOnlyList<SegmentReply> segments, long comingBytes)
+    /// <param name="sourceBytes">The size of the source. The rest of the volume is not copied and must read as zeros.</param>
+    async Task<ImageLayer> TargetAsync(VolumeSpec wanted, IReadOnlyList<SegmentReply> segments, long sourceBytes)
     {
         if (wanted.Format == VolumeFormat.Cow)
         {
             await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
             return new ImageLayer(wanted.Name, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, HasParent: false);
         }
-        await imager.ZeroAsync(VolumeExtension.Behind(segments, comingBytes / ZeroUnit * ZeroUnit), term.Fence.MayWrite);
+        await imager.ZeroAsync(VolumeExtension.SkipBytes(segments, sourceBytes / ZeroUnit * ZeroUnit), term.Fence.MayWrite);
         return new ImageLayer(wanted.Name, VolumeFormat.Raw, wanted.CapacityBytes, segments, HasParent: false);
     }
 
     /// <summary>Fills the volume. A thin volume is extended on demand, because its final size is not known in advance.</summary>
-    async Task GrowingAsync(VolumeSpec wanted, ImageLayer empty, Func<ImageLayer, GrowLayer?, Task> fill)
+    async Task FillAndGrowAsync(VolumeSpec wanted, ImageLayer empty, Func<ImageLayer, GrowLayer?, Task> fill)
     {
         if (wanted.Format == VolumeFormat.Raw)
         {
@@ -333,7 +333,7 @@ sealed class VolumeCreation(
     }
 
     /// <summary>R13: checks the fence between commits, as required before writing to the special volumes.</summary>
-    void Fenced(VolumeSpec wanted)
+    void CheckFence(VolumeSpec wanted)
     {
         if (!term.Fence.MayWrite())
         {

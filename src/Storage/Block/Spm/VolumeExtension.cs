@@ -9,9 +9,9 @@ namespace OvirtSpm.Storage.Block.Spm;
 sealed class VolumeExtension(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, IVolumeImager imager, Func<VolumeInfo, int, Task<string?>> writerOf)
 {
-    const int Nobody = 0;
+    const int NoHost = 0;
 
-    readonly SemaphoreSlim raws = new(1);
+    readonly SemaphoreSlim rawGate = new(1);
     volatile Spare? spare;
 
     /// <param name="id">R24: the request id; null if the caller sent none, or the request was answered before.</param>
@@ -41,7 +41,7 @@ sealed class VolumeExtension(
             return await ExtendRawAsync(volume.Uuid, request.SizeBytes, extent, id);
         }
         // Only the host that has the volume active can load the new extents, and the SPM does not notify hosts of an extend.
-        if (request.HostId is null && await writerOf(volume, Nobody) is { } writer)
+        if (request.HostId is null && await writerOf(volume, NoHost) is { } writer)
         {
             throw Refusal.Conflict(
                 $"volume {volume.Name} is active for writing on {writer}; " +
@@ -50,7 +50,7 @@ sealed class VolumeExtension(
         // Allocate only on devices that the guest's host can see, or the guest would stall. The allocator would otherwise prefer a newly
         // added device, because it is the emptiest.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
-        var use = await IsCopiedToAsync(volume) ? SpaceUse.Maintenance : isOnDemand ? SpaceUse.Guest : SpaceUse.Person;
+        var use = await IsCopiedToAsync(volume) ? SpaceUse.Maintenance : isOnDemand ? SpaceUse.Guest : SpaceUse.User;
         var reply = await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
             use, Answer(volume, id), reached);
@@ -77,7 +77,7 @@ sealed class VolumeExtension(
     }
 
     /// <summary>Called with the bytes allocated to a running guest, for the free space forecast.</summary>
-    public Action<long> GaveToGuest { get; init; } = _ => { };
+    public Action<long> OnGuestExtend { get; init; } = _ => { };
 
     /// <summary>Validates an extend without acquiring or writing anything.</summary>
     /// <param name="isOnDemand">The image needs the space, so it may exceed the nominal size (R45).</param>
@@ -125,32 +125,32 @@ sealed class VolumeExtension(
     /// <remarks>Raw extends are serialized and never lower the capacity, because the smaller of two concurrent ones may run last.</remarks>
     async Task<ExtendVolumeReply> ExtendRawAsync(Guid uuid, long size, long extent, RequestId? id)
     {
-        await raws.WaitAsync();
+        await rawGate.WaitAsync();
         try
         {
             var volume = term.Volumes.Find($"{uuid}");
             var (before, after) = (CowSizes.RawBytes(Check(volume, size, extent).CapacityBytes, extent), CowSizes.RawBytes(size, extent));
             return after <= before
-                ? await CommitAsync(volume, after / extent, before, SpaceUse.Person, [])
+                ? await CommitAsync(volume, after / extent, before, SpaceUse.User, [])
                 : await ExtendHeldAsync(volume, after, extent, id, null);
         }
         finally
         {
-            raws.Release();
+            rawGate.Release();
         }
     }
 
     /// <summary>Resumes an extend that this or a former SPM left open, from the capacity in the slot.</summary>
     public async Task ResumeRawAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
-        await raws.WaitAsync();
+        await rawGate.WaitAsync();
         try
         {
             await ExtendHeldAsync(volume, operation.ToBytes, term.Volumes.Group.ExtentSizeBytes, null, operation);
         }
         finally
         {
-            raws.Release();
+            rawGate.Release();
         }
     }
 
@@ -177,7 +177,7 @@ sealed class VolumeExtension(
         if (after <= before)
         {
             EndLater(resumed, OperationOutcome.Done);
-            return await CommitAsync(volume, after / extent, before, SpaceUse.Person, []);
+            return await CommitAsync(volume, after / extent, before, SpaceUse.User, []);
         }
         try
         {
@@ -192,7 +192,7 @@ sealed class VolumeExtension(
         var operation = resumed ?? term.Journal.Begin(OperationKind.ExtendRaw, id, volume.Uuid, before, after);
         try
         {
-            return await ZeroAndShowAsync(volume, number, before, after, extent, operation, isNew: resumed is null);
+            return await ZeroAndExposeAsync(volume, number, before, after, extent, operation, isNew: resumed is null);
         }
         finally
         {
@@ -203,13 +203,13 @@ sealed class VolumeExtension(
         }
     }
 
-    async Task<ExtendVolumeReply> ZeroAndShowAsync(
+    async Task<ExtendVolumeReply> ZeroAndExposeAsync(
         VolumeInfo volume, int number, long before, long after, long extent, JournalRecord.Begun operation, bool isNew)
     {
-        var reply = await CommitAsync(volume, after / extent, after, isNew ? SpaceUse.Person : SpaceUse.Guest, isNew ? [operation] : []);
+        var reply = await CommitAsync(volume, after / extent, after, isNew ? SpaceUse.User : SpaceUse.Guest, isNew ? [operation] : []);
         try
         {
-            await imager.ZeroAsync(Behind(reply.Segments, before), term.Fence.MayWrite);
+            await imager.ZeroAsync(SkipBytes(reply.Segments, before), term.Fence.MayWrite);
         }
         catch (Exception failed) when (failed is Refusal or IOException && term.Fence.MayWrite())
         {
@@ -255,7 +255,7 @@ sealed class VolumeExtension(
     {
         if (operation is not null)
         {
-            term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+            term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         }
     }
 
@@ -263,7 +263,7 @@ sealed class VolumeExtension(
         id is { } known ? [new JournalRecord.Answered(known, OperationKind.Extend, volume.Uuid, OperationOutcome.Done)] : [];
 
     /// <summary>Returns the segments without the first <paramref name="bytes"/> of the volume.</summary>
-    public static List<SegmentReply> Behind(IReadOnlyList<SegmentReply> segments, long bytes)
+    public static List<SegmentReply> SkipBytes(IReadOnlyList<SegmentReply> segments, long bytes)
     {
         var behind = new List<SegmentReply>();
         foreach (var segment in segments)
@@ -288,7 +288,7 @@ sealed class VolumeExtension(
         }, records);
         if (use == SpaceUse.Guest && result is PoolResult.Done given)
         {
-            GaveToGuest(Math.Max(0, extents * given.Group.ExtentSizeBytes - volume.AllocatedBytes));
+            OnGuestExtend(Math.Max(0, extents * given.Group.ExtentSizeBytes - volume.AllocatedBytes));
         }
         return result switch
         {

@@ -18,17 +18,17 @@ sealed class VolumeRemoval(
     /// <param name="id">R24: the request id; null if the caller sent none.</param>
     /// <param name="wipe">Zero the volume first, so that the next user of its extents cannot read the data.</param>
     /// <param name="discard">Discard the extents, so that the storage can reclaim them.</param>
-    /// <param name="told">Receives the fraction that has been wiped or discarded, from 0 to 1.</param>
-    public async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id = null, bool wipe = false, bool discard = false, IProgress<double>? told = null)
+    /// <param name="fraction">Receives the fraction that has been wiped or discarded, from 0 to 1.</param>
+    public async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id = null, bool wipe = false, bool discard = false, IProgress<double>? fraction = null)
     {
         var volume = term.Volumes.Find(reference);
-        return await AloneAsync(volume, () => DeleteAsync(volume, id, wipe, discard, told));
+        return await ExclusivelyAsync(volume, () => DeleteAsync(volume, id, wipe, discard, fraction));
     }
 
     /// <summary>
     /// R10: allows one deletion per volume at a time. Otherwise, one could remove the mark after the other has read the maps.
     /// </summary>
-    async Task<T> AloneAsync<T>(VolumeInfo volume, Func<Task<T>> work)
+    async Task<T> ExclusivelyAsync<T>(VolumeInfo volume, Func<Task<T>> work)
     {
         lock (underWay)
         {
@@ -50,7 +50,7 @@ sealed class VolumeRemoval(
         }
     }
 
-    async Task<DeleteVolumeReply> DeleteAsync(VolumeInfo volume, RequestId? request, bool wipe, bool discard, IProgress<double>? told)
+    async Task<DeleteVolumeReply> DeleteAsync(VolumeInfo volume, RequestId? request, bool wipe, bool discard, IProgress<double>? fraction)
     {
         Check(term.Volumes.View(), volume);
         if (volume.Tags.Initializing)
@@ -79,7 +79,7 @@ sealed class VolumeRemoval(
                 throw;
             }
             var zero = wipe || volume.Tags.Removal == RemovalMark.ZeroThenRemove;
-            var kept = zero || discard ? await EmptyAsync(volume.Uuid, operation, zero, discard, told) : [];
+            var kept = zero || discard ? await EmptyAsync(volume.Uuid, operation, zero, discard, fraction) : [];
             var before = term.Volumes.Group.Find(volume.Name);
             var deleted = await RemoveAsync(volume, id, request);
             await Freed(discard ? null : before);
@@ -94,9 +94,9 @@ sealed class VolumeRemoval(
 
     /// <summary>Completes an abandoned deletion if no activation map lists the volume, and otherwise removes the mark.</summary>
     /// <remarks>A volume marked for wiping is never restored, because it may be partly zeroed.</remarks>
-    public Task<OperationOutcome> ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation) => AloneAsync(volume, () => ResumeAloneAsync(volume, operation));
+    public Task<OperationOutcome> ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation) => ExclusivelyAsync(volume, () => ResumeLockedAsync(volume, operation));
 
-    async Task<OperationOutcome> ResumeAloneAsync(VolumeInfo volume, JournalRecord.Begun operation)
+    async Task<OperationOutcome> ResumeLockedAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
         var zeroed = volume.Tags.Removal == RemovalMark.ZeroThenRemove;
         try
@@ -105,7 +105,7 @@ sealed class VolumeRemoval(
         }
         catch (Refusal) when (!zeroed)
         {
-            await TakeBackAsync(volume, operation);
+            await RollBackAsync(volume, operation);
             return OperationOutcome.Undone;
         }
         if (zeroed || operation.Kind == OperationKind.RemoveWiped)
@@ -158,12 +158,12 @@ sealed class VolumeRemoval(
         if (users.Count > 0)
         {
             throw Refusal.Blocked(
-                $"volume {volume.Name} cannot be deleted: {string.Join(", ", await Task.WhenAll(users.Select(SayAsync)))}. " +
+                $"volume {volume.Name} cannot be deleted: {string.Join(", ", await Task.WhenAll(users.Select(DescribeAsync)))}. " +
                 "Deactivate it there first.", isFirstCheck ? SlotUser.Fenceable(users) : []);
         }
     }
 
-    async Task<string> SayAsync(SlotUser user) => user.Use == SlotUse.Unreadable
+    async Task<string> DescribeAsync(SlotUser user) => user.Use == SlotUse.Unreadable
         ? $"the activation map of {await hostName(user.Host)} cannot be read, so the volume counts as in use there"
         : $"it is active on {await hostName(user.Host)}";
 
@@ -192,7 +192,7 @@ sealed class VolumeRemoval(
     /// A discard also sets the mark for wiping, so that recovery zeroes a partly discarded volume instead of restoring it.
     /// </remarks>
     /// <returns>The devices that do not support discard.</returns>
-    async Task<IReadOnlyList<string>> EmptyAsync(Guid uuid, JournalRecord.Begun operation, bool zero, bool discard, IProgress<double>? told = null)
+    async Task<IReadOnlyList<string>> EmptyAsync(Guid uuid, JournalRecord.Begun operation, bool zero, bool discard, IProgress<double>? fraction = null)
     {
         var volume = term.Volumes.Find(uuid)!;
         term.Domain.Devices.Require(term.Volumes.Group, volume.Name);
@@ -206,30 +206,30 @@ sealed class VolumeRemoval(
         var group = term.Volumes.Group;
         var segments = VolumeExtension.Segments(group, group.Find(volume.Name)!);
         var (emptied, all) = (0L, volume.AllocatedBytes * ((zero ? 1 : 0) + (discard ? 1 : 0)));
-        Action<long> Told(string what)
+        Action<long> Reporter(string what)
         {
-            var say = progress?.Invoke($"{what} volume {volume.Name}", volume.AllocatedBytes);
+            var report = progress?.Invoke($"{what} volume {volume.Name}", volume.AllocatedBytes);
             return bytes =>
             {
-                say?.Invoke(bytes);
-                told?.Report((double)(emptied += bytes) / all);
+                report?.Invoke(bytes);
+                fraction?.Report((double)(emptied += bytes) / all);
             };
         }
         if (zero)
         {
-            await imager.ZeroAsync(segments, term.Fence.MayWrite, Told("wiping"));
+            await imager.ZeroAsync(segments, term.Fence.MayWrite, Reporter("wiping"));
         }
-        return discard ? await imager.DiscardAsync(segments, term.Fence.MayWrite, Told("discarding")) : [];
+        return discard ? await imager.DiscardAsync(segments, term.Fence.MayWrite, Reporter("discarding")) : [];
     }
 
     /// <summary>Rolls back a deletion by removing its mark.</summary>
-    public Task KeepAsync(VolumeInfo volume, JournalRecord.Begun operation) => AloneAsync(volume, async () =>
+    public Task KeepAsync(VolumeInfo volume, JournalRecord.Begun operation) => ExclusivelyAsync(volume, async () =>
     {
-        await TakeBackAsync(volume, operation);
+        await RollBackAsync(volume, operation);
         return true;
     });
 
-    Task TakeBackAsync(VolumeInfo volume, JournalRecord.Begun operation) => ChangeTagsAsync(
+    Task RollBackAsync(VolumeInfo volume, JournalRecord.Begun operation) => ChangeTagsAsync(
         volume, volume.Tags, volume.Tags.Marked(RemovalMark.None)!, "keep", new JournalRecord.Ended(operation.Operation, OperationOutcome.Undone));
 
     async Task ChangeTagsAsync(VolumeInfo volume, VolumeTags from, VolumeTags to, string what, JournalRecord record)

@@ -62,7 +62,7 @@ sealed class DirectoryPlace(string path) : SharedPlace
         var storage = await FileStorage.OpenAsync(share);
         if (storage.Settings is not null)
         {
-            Output.Say(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: false),
+            Output.Print(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: false),
                 $"domain {storage.Uuid} is already adopted; nothing to do.");
             return;
         }
@@ -78,7 +78,7 @@ sealed class DirectoryPlace(string path) : SharedPlace
             return;
         }
         var epoch = (await AdoptAsync(options, stop)).Pool.Epoch;
-        Output.Say(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: true, epoch),
+        Output.Print(adoption.Json, new AdoptionReply($"{storage.Uuid}", Adopted: true, Written: true, epoch),
             $"domain {storage.Uuid} is adopted: epoch {epoch}. 'spm domain release' returns it to oVirt.");
     }
 
@@ -95,7 +95,7 @@ sealed class DirectoryPlace(string path) : SharedPlace
         {
             using var share = Open();
             var uuid = (await FileStorage.OpenAsync(share)).Uuid;
-            if (await OfflineShareRelease.HasOursAsync(share))
+            if (await OfflineShareRelease.HasSpmFilesAsync(share))
             {
                 throw Refusal.Conflict($"{path}: the host records and journal of domain {uuid} would be deleted; its volumes would be "
                     + "kept. Use --yes to proceed.");
@@ -163,6 +163,6 @@ sealed class DirectoryPlace(string path) : SharedPlace
         ];
         var reply = new AdoptionReply(
             $"{storage.Uuid}", Adopted: false, Written: false, Notes: notes, InTheWay: held, Files: OfflineShareAdoption.Added);
-        Output.Say(asJson, reply, string.Join('\n', lines));
+        Output.Print(asJson, reply, string.Join('\n', lines));
     }
 }

@@ -20,7 +20,7 @@ sealed class FileHost(
     public RequestHandlers Reading => field ??= ShareReader.HandlersOf(() => FileStorage.OpenAsync(domain.Share), () => Task.FromResult(domain), new EventView(new EventArea(domain)));
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(there => new ActiveVolumeReply(
-        $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MostBytes(there), 0, 0, there.IsExclusive))];
+        $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MaxBytes(there), 0, 0, there.IsExclusive))];
 
     public IEnumerable<WarningReply> Warnings => [];
 
@@ -65,7 +65,7 @@ sealed class FileHost(
 
     public Task HangUpAsync() => Task.CompletedTask;
 
-    public Task<string?> LookForMoveAsync() => domain.LookForMoveAsync();
+    public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();
 
     public async Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
         Describe(await activator.ActivateAsync(reference, readOnly, exclusive), readOnly);
@@ -80,7 +80,7 @@ sealed class FileHost(
         var (leaf, options) = (chain[0], QemuDisk.BlockDevices(disk));
         var path = disk[0].Path.Replace(",", ",,", StringComparison.Ordinal);
         return new ActivateVolumeReply(
-            $"{leaf.Volume}", disk[0].Path, leaf.ReadOnly, leaf.File.Info.AllocatedBytes, MostBytes(leaf),
+            $"{leaf.Volume}", disk[0].Path, leaf.ReadOnly, leaf.File.Info.AllocatedBytes, MaxBytes(leaf),
             $"driver=file,node-name={ActiveVolume.NodeName("spm", leaf.Volume)},filename={path},cache.direct=on,locking=on{(leaf.ReadOnly ? ",read-only=on" : "")}",
             chain.Count == 1 ? [] : options, leaf.IsExclusive, new DiskReply(QemuDisk.NodeOf(disk), options, QemuDisk.Arguments(disk), LibvirtDisk.Xml(disk)));
     }
@@ -106,5 +106,5 @@ sealed class FileHost(
     public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict(
         $"volume {reference} grows automatically.");
 
-    static long MostBytes(ActiveFile there) => there.File.Info.Slot is { } slot ? FileSpaceRules.MostBytes(slot) : there.File.Info.AllocatedBytes;
+    static long MaxBytes(ActiveFile there) => there.File.Info.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : there.File.Info.AllocatedBytes;
 }

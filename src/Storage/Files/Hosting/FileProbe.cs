@@ -13,13 +13,13 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
     /// <summary>A guest that fails again within this time after a successful probe is assumed to have lost its file lock.</summary>
     static readonly TimeSpan TooSoon = TimeSpan.FromMinutes(1);
 
-    readonly ConcurrentDictionary<Guid, long> continued = [];
+    readonly ConcurrentDictionary<Guid, long> resumedAt = [];
 
-    public async ValueTask<StorageVerdict> ProbeAsync(VolumeKey volume, CancellationToken stop)
+    public async ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
         if (volume.Domain != domain.Uuid || activator.Find(volume.Volume) is not { } there)
         {
-            return new StorageVerdict.Broken("its volume is no longer active on this host, so it is not resumed");
+            return new StorageHealth.Broken("its volume is no longer active on this host, so it is not resumed");
         }
         try
         {
@@ -28,19 +28,19 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
         }
         catch (IOException failed)
         {
-            return new StorageVerdict.Broken(failed.Message);
+            return new StorageHealth.Broken(failed.Message);
         }
         if (!membership.IsValid)
         {
-            return new StorageVerdict.Broken("this node does not currently hold its host id, so it is not resumed");
+            return new StorageHealth.Broken("this node does not currently hold its host id, so it is not resumed");
         }
-        if (continued.TryGetValue(volume.Volume, out var before) && clock.GetElapsedTime(before) < TooSoon)
+        if (resumedAt.TryGetValue(volume.Volume, out var before) && clock.GetElapsedTime(before) < TooSoon)
         {
-            return new StorageVerdict.Broken("the storage responds, but the guest's I/O still fails: "
+            return new StorageHealth.Broken("the storage responds, but the guest's I/O still fails: "
                 + "this host was disconnected for so long that the server revoked its lock. Restart the guest");
         }
-        continued[volume.Volume] = clock.GetTimestamp();
-        return new StorageVerdict.Whole();
+        resumedAt[volume.Volume] = clock.GetTimestamp();
+        return new StorageHealth.Healthy();
     }
 
     async Task ReadAsync(ActiveFile there)

@@ -9,7 +9,7 @@ namespace OvirtSpm.Storage.Files.Kernel;
 /// </summary>
 internal sealed unsafe class AllowedPaths(string list)
 {
-    public const string Usual = "/etc/spm/allowed-paths";
+    public const string DefaultList = "/etc/spm/allowed-paths";
 
     /// <summary>
     /// Hard-links a regular file from an allowed directory. Symbolic links below that directory are not followed, so the path cannot be

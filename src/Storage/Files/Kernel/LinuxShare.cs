@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.Files.Kernel;
 /// </remarks>
 /// <param name="path">The domain's directory, or its parent for creating or removing a domain.</param>
 /// <param name="allowed">The file that lists the directories from which files may be adopted.</param>
-internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPaths.Usual) : IShare
+internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPaths.DefaultList) : IShare
 {
     /// <summary>oVirt's file mode: read and write for owner and group.</summary>
     const UnixFileMode FileMode660 = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -26,7 +26,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     readonly ShareThreads threads = new("share");
 
     /// <summary>The shared <see cref="OvirtLocalLock"/>, held from opening <c>ids</c> for writing until disposal.</summary>
-    IDisposable? besideOvirt;
+    IDisposable? ovirtLock;
 
     public string Path { get; } = System.IO.Path.GetFullPath(path);
 
@@ -57,7 +57,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
     });
 
-    public Task<ImageEntry?> LookAsync(string path) => threads.RunAsync(() =>
+    public Task<ImageEntry?> StatAsync(string path) => threads.RunAsync(() =>
     {
         // Refresh the parent first, because its cached entries may lack the file.
         _ = StatusOf(System.IO.Path.GetDirectoryName(At(path))!);
@@ -70,12 +70,12 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         using var file = System.IO.File.OpenHandle(At(path), FileMode.Create, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.Write(file, bytes.Span, 0);
-        Finish(path, FileMode660);
+        SetModeAndOwner(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
     });
 
-    public Task MakeFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
+    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
         using var file = System.IO.File.OpenHandle(At(path), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.SetLength(file, sizeBytes);
@@ -88,7 +88,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
                     ? Refusal.Unsupported($"the file system of {Path} does not support preallocation. Omit --preallocate.")
                 : new IOException($"cannot allocate space for {At(path)}: {Errno.Text(errno)}.");
         }
-        Finish(path, FileMode660);
+        SetModeAndOwner(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
     });
@@ -97,7 +97,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         using var file = System.IO.File.OpenHandle(At(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.SetLength(file, sizeBytes);
-        Finish(path, FileMode660);
+        SetModeAndOwner(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
     });
@@ -118,7 +118,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return wanted == mode || Libc.chmod($"/proc/self/fd/{descriptor}", wanted) == 0;
     });
 
-    public Task<bool> MakeFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
+    public Task<bool> CreateFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
         // F1: never create missing parents, which could recreate the staging directory of a former epoch.
         if (Libc.mkdir(At(path), 0b111_111_101) != 0)
@@ -126,7 +126,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
             return Marshal.GetLastPInvokeError() is Errno.EEXIST ? false : throw Failed(Marshal.GetLastPInvokeError(),
                 $"{At(path)} cannot be created");
         }
-        Finish(path, FolderMode);
+        SetModeAndOwner(path, FolderMode);
         Flush(System.IO.Path.GetDirectoryName(At(path))!);
         return true;
     });
@@ -229,16 +229,16 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         if (!readOnly && path == DomainFiles.Ids)
         {
-            besideOvirt ??= OvirtLocalLock.Share(Path);
+            ovirtLock ??= OvirtLocalLock.Share(Path);
         }
         return new ControlDevice(ControlDevice.OpenDevice(At(path), readOnly, sectorSize));
     }
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long mostBytes) => VolumeFile.Open(At(path), readOnly, sectorSize, mostBytes);
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) => VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes);
 
     public void Dispose()
     {
-        besideOvirt?.Dispose();
+        ovirtLock?.Dispose();
         threads.Dispose();
     }
 
@@ -308,7 +308,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     }
 
     /// <summary>Sets a file's mode and, when running as root, gives it to the owner of the domain's directory, as oVirt expects.</summary>
-    void Finish(string path, UnixFileMode mode)
+    void SetModeAndOwner(string path, UnixFileMode mode)
     {
         System.IO.File.SetUnixFileMode(At(path), mode);
         if (Libc.geteuid() == 0 && StatusOf(Path) is { } owner && (owner.User, owner.Group) != (0u, 0u))

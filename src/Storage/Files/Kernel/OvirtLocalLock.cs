@@ -38,7 +38,7 @@ static class OvirtLocalLock
     {
         try
         {
-            Directory.Delete(Path.Combine(domain, DomainFiles.Workshops));
+            Directory.Delete(Path.Combine(domain, DomainFiles.StagingRoot));
             // The exclusive flock keeps any SPM out meanwhile. Files in which oVirt keeps leases are not in the list.
             using var alone = new FileStream(Path.Combine(domain, DomainFiles.Ids), FileMode.Open, FileAccess.ReadWrite, FileShare.None);
             foreach (var file in empty.Where(file => file != DomainFiles.Ids))

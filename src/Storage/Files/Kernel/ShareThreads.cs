@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Files.Kernel;
 internal sealed class ShareThreads(string name) : IDisposable
 {
     /// <summary>The maximum number of concurrent calls to the server.</summary>
-    const int Most = 16;
+    const int MaxThreads = 16;
 
     readonly Lock gate = new();
     readonly Queue<Action> queue = [];
@@ -29,7 +29,7 @@ internal sealed class ShareThreads(string name) : IDisposable
                     done.SetException(failed);
                 }
             });
-            if (idle < queue.Count && running < Most)
+            if (idle < queue.Count && running < MaxThreads)
             {
                 new Thread(Work) { IsBackground = true, Name = $"{name} {running++}" }.Start();
             }
@@ -45,7 +45,7 @@ internal sealed class ShareThreads(string name) : IDisposable
         {
             closed = true;
         }
-        pending.Release(Most);
+        pending.Release(MaxThreads);
     }
 
     void Work()

@@ -16,7 +16,7 @@ static class OfflineShareAdoption
     const string What = "cannot adopt the domain";
 
     /// <summary>The paths that an adoption adds.</summary>
-    public static IReadOnlyList<string> Added { get; } = [DomainFiles.Spm, DomainFiles.Settings, DomainFiles.Workshops + "/"];
+    public static IReadOnlyList<string> Added { get; } = [DomainFiles.Spm, DomainFiles.Settings, DomainFiles.StagingRoot + "/"];
 
     /// <exception cref="Refusal">The domain cannot be adopted in its current state.</exception>
     public static void Check(FileStorage storage, AdoptionOptions options)
@@ -75,10 +75,10 @@ static class OfflineShareAdoption
         {
             return already; // a previous owner of the lease has adopted it
         }
-        var workshop = new OfflineWorkshop(share, fence, What);
-        await workshop.OpenAsync();
-        await share.MakeFileAsync(workshop.At("spm"), SpmLayout.VolumeBytes);
-        using (var spm = share.OpenRecords(workshop.At("spm"), readOnly: false, storage.Description.BlockSize))
+        var staging = new OfflineStaging(share, fence, What);
+        await staging.OpenAsync();
+        await share.CreateFileAsync(staging.At("spm"), SpmLayout.VolumeBytes);
+        using (var spm = share.OpenRecords(staging.At("spm"), readOnly: false, storage.Description.BlockSize))
         {
             foreach (var write in SpmVolumeCreation.Writes(new Superblock(RandomIdentity.Guid(choice), storage.Uuid, SpmLayout.Create(spm.SectorSize))))
             {
@@ -89,10 +89,10 @@ static class OfflineShareAdoption
         {
             Others = empty.Count == 0 ? [] : new([EmptyKey + string.Join(' ', empty)]),
         };
-        await share.WriteAsync(workshop.At(PoolSettings.FileName), settings.ToBytes());
-        await workshop.MoveAsync(workshop.At("spm"), DomainFiles.Spm);
-        await workshop.MoveAsync(workshop.At(PoolSettings.FileName), DomainFiles.Settings);
-        workshop.Confirm();
+        await share.WriteAsync(staging.At(PoolSettings.FileName), settings.ToBytes());
+        await staging.MoveAsync(staging.At("spm"), DomainFiles.Spm);
+        await staging.MoveAsync(staging.At(PoolSettings.FileName), DomainFiles.Settings);
+        staging.Confirm();
         return settings;
     }
 
@@ -101,7 +101,7 @@ static class OfflineShareAdoption
         var found = new List<string>();
         foreach (var file in (string[])[DomainFiles.Ids, DomainFiles.Leases, DomainFiles.ExternalLeases])
         {
-            if (await share.LookAsync(file) is { SizeBytes: 0 })
+            if (await share.StatAsync(file) is { SizeBytes: 0 })
             {
                 found.Add(file);
             }

@@ -25,7 +25,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
                 empty = OfflineShareAdoption.EmptyBefore(settings);
                 epoch = await AsSpmAsync(wait, stop);
             }
-            else if (await HasOursAsync(share))
+            else if (await HasSpmFilesAsync(share))
             {
                 epoch = await TidyAsync(storage, wait, stop);
             }
@@ -36,18 +36,18 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         }
         using (var share = open())
         {
-            await share.RemoveAsync(DomainFiles.Workshop(epoch));
+            await share.RemoveAsync(DomainFiles.Staging(epoch));
         }
         last(empty);
         return true;
     }
 
     /// <summary>Whether the domain is adopted, or has files from an interrupted adoption or release.</summary>
-    public static async Task<bool> HasOursAsync(IShare share)
+    public static async Task<bool> HasSpmFilesAsync(IShare share)
     {
-        foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Workshops])
+        foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.StagingRoot])
         {
-            if (await share.LookAsync(file) is not null)
+            if (await share.StatAsync(file) is not null)
             {
                 return true;
             }
@@ -105,17 +105,17 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
     static async Task<ulong> HandBackAsync(IShare share, PoolFence fence)
     {
         using var entry = fence.Enter();
-        var workshop = new OfflineWorkshop(share, fence, What);
-        await workshop.OpenAsync();
+        var staging = new OfflineStaging(share, fence, What);
+        await staging.OpenAsync();
         // Remove the settings first, because no node opens a domain without them.
         foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Uses, DomainFiles.Reserve])
         {
-            if (await share.LookAsync(file) is not null)
+            if (await share.StatAsync(file) is not null)
             {
-                await workshop.MoveAsync(file, workshop.At(Path.GetFileName(file)));
+                await staging.MoveAsync(file, staging.At(Path.GetFileName(file)));
             }
         }
-        workshop.Confirm();
+        staging.Confirm();
         return fence.Epoch;
     }
 }

@@ -35,7 +35,7 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
     /// <returns>False if there was nothing to delete.</returns>
     public static async Task<bool> FinishAsync(IShare parent, string folder)
     {
-        if (!Guid.TryParseExact(folder, "D", out var domain) || await parent.LookAsync(folder) is not null || await parent.LookAsync(GoneName(domain)) is null)
+        if (!Guid.TryParseExact(folder, "D", out var domain) || await parent.StatAsync(folder) is not null || await parent.StatAsync(GoneName(domain)) is null)
         {
             return false;
         }
@@ -55,9 +55,9 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
         {
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
             using var entry = fence.Enter();
-            var workshop = new OfflineWorkshop(domain.Share, fence, What);
-            await workshop.OpenAsync();
-            await workshop.MoveAsync(DomainFiles.Settings, workshop.At(PoolSettings.FileName));
+            var staging = new OfflineStaging(domain.Share, fence, What);
+            await staging.OpenAsync();
+            await staging.MoveAsync(DomainFiles.Settings, staging.At(PoolSettings.FileName));
             try
             {
                 return await parent.MoveAsync(folder, gone) == MoveOutcome.Done ? new Led<bool>.Done(true)
@@ -66,7 +66,7 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
             catch (Exception failed) when (failed is IOException or Refusal)
             {
                 // Restore the settings. The rename fails, for example, if the domain's directory is a mount point.
-                await workshop.MoveAsync(workshop.At(PoolSettings.FileName), DomainFiles.Settings);
+                await staging.MoveAsync(staging.At(PoolSettings.FileName), DomainFiles.Settings);
                 throw;
             }
         }, stop);

@@ -36,7 +36,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
     /// <summary>Lists the holders of host ids, without writing anything.</summary>
     public static async Task<IReadOnlyList<HostHolder>> HeldAsync(FileStorage storage)
     {
-        if (await storage.Share.LookAsync(DomainFiles.Ids) is not { } there || there.SizeBytes < GeometryOf(storage).AlignBytes)
+        if (await storage.Share.StatAsync(DomainFiles.Ids) is not { } there || there.SizeBytes < GeometryOf(storage).AlignBytes)
         {
             return [];
         }
@@ -55,7 +55,7 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         {
             foreach (var (file, bytes) in DomainFiles.OfLeases(geometry))
             {
-                var there = await share.LookAsync(file) ?? throw Refusal.Damaged($"{share.Path}: {what}: {file} is missing. Restore it from a backup; an empty file is enough where oVirt keeps no leases.");
+                var there = await share.StatAsync(file) ?? throw Refusal.Damaged($"{share.Path}: {what}: {file} is missing. Restore it from a backup; an empty file is enough where oVirt keeps no leases.");
                 if (there.SizeBytes < bytes)
                 {
                     await share.ResizeAsync(file, bytes);

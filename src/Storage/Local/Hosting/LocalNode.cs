@@ -15,7 +15,7 @@ sealed class LocalNode : INodeService
     /// <summary>The reported lease margin, in seconds. There is no lease, but clients require a positive margin.</summary>
     const double Endless = 1e9;
 
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     readonly ILocalStore store;
     readonly LocalStoragePool pool;
@@ -30,7 +30,7 @@ sealed class LocalNode : INodeService
     readonly LocalHistory history;
     readonly (string Name, string Url) self;
     readonly OpenVolumes active;
-    Look last = new(new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
+    PollResult last = new(new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,
@@ -55,19 +55,19 @@ sealed class LocalNode : INodeService
     public IPoolHistory History => history;
 
     /// <summary>The result of the last poll of the domain's space.</summary>
-    public Look Seen => last;
+    public PollResult Seen => last;
 
     /// <summary>Runs the node's background work until it stops.</summary>
     public async Task RunAsync(Action ready, CancellationToken stop)
     {
-        await LookAsync();
+        await PollAsync();
         guests.Restore();
         ready();
         var tending = store.TendAsync(stop).NoteDefects("periodic maintenance");
         while (!stop.IsCancellationRequested)
         {
-            await Task.WhenAny(Task.Delay(LookInterval, clock, stop));
-            await LookAsync();
+            await Task.WhenAny(Task.Delay(PollInterval, clock, stop));
+            await PollAsync();
         }
         await tending;
         await guests.StopAsync();
@@ -81,7 +81,7 @@ sealed class LocalNode : INodeService
         var warnings = refused.Warnings().Concat(guests.PauseWarnings).Select(text => new WarningReply(WarningReply.Bad, text))
             .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
         return new StatusReply(
-            $"{store.Uuid}", HostId: 0, self.Name, HostLook.Leading, Generation: null, Epoch: null, Endless, LeaderId: 0, self.Name,
+            $"{store.Uuid}", HostId: 0, self.Name, HostReport.Leading, Generation: null, Epoch: null, Endless, LeaderId: 0, self.Name,
             self.Url, Seqno: null, now.Space.FreeBytes, IoTimeoutSeconds: 0, WatchdogTimeoutSeconds: 0,
             "none needed", FailoverBoundSeconds: 0, Commits: 0, CommittedRequests: 0, StaleWrites: 0,
             active.All, [.. warnings.Select(warning => warning.Text)], SpaceDescription.Describe(now.Space, space.Watch), Multipath: null,
@@ -110,7 +110,7 @@ sealed class LocalNode : INodeService
         return await hooks.ActivateAsync(reference, pool, IsActive, async () =>
         {
             var (volume, path) = await pool.AttachAsync(reference, readOnly);
-            await LookAsync();
+            await PollAsync();
             return LocalDisk.Describe(volume, path, readOnly, LocalHomes.Of(store.Settings, volume.Notes));
         }, CancellationToken.None);
     }
@@ -118,7 +118,7 @@ sealed class LocalNode : INodeService
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) => hooks.DeactivateAsync(reference, pool, IsActive, async () =>
     {
         var reply = await pool.DetachAsync(reference, force);
-        await LookAsync();
+        await PollAsync();
         return reply;
     }, CancellationToken.None);
 
@@ -145,22 +145,22 @@ sealed class LocalNode : INodeService
         var volume = await hooked.AskAsync(asked, null, stop);
         if (active.All.FirstOrDefault(one => one.Volume == volume.Volume) is { } open)
         {
-            await LookAsync();
-            await LocalResize.TellAsync(guests, Guid.Parse(volume.Volume), open.Socket, volume.VirtualSizeBytes);
+            await PollAsync();
+            await LocalResize.NotifyAsync(guests, Guid.Parse(volume.Volume), open.Socket, volume.VirtualSizeBytes);
         }
         return volume;
     }
 
     static bool IsActive(VolumeReply volume) => volume.ActiveOn.Count > 0;
 
-    async Task LookAsync()
+    async Task PollAsync()
     {
         try
         {
             var (volumes, there) = (await store.ListAsync(), await store.SpaceAsync());
             var now = new LocalSpace(store).Of(there, volumes);
-            space.Saw(now);
-            last = new Look(now, volumes.Count, there.Warnings);
+            space.Observe(now);
+            last = new PollResult(now, volumes.Count, there.Warnings);
             active.All = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
                 volume.Name, volume.Use == VolumeUse.Read, store.PathOf(volume), volume.AllocatedBytes, Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes), 0, 0))];
         }
@@ -170,5 +170,5 @@ sealed class LocalNode : INodeService
         }
     }
 
-    internal sealed record Look(PoolSpace Space, int Volumes, IReadOnlyList<string> Warnings);
+    internal sealed record PollResult(PoolSpace Space, int Volumes, IReadOnlyList<string> Warnings);
 }

@@ -31,7 +31,7 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             services.Log.Warn("spm-node.service prevents this node from unpacking containers and from linking volumes with --now. Move the "
                 + "settings to /etc/spm/NAME.json, and enable spm-local@NAME.service instead");
         }
-        services.Log.Say($"node '{services.Options.Name}' of the domain at {store.Place}, API at {services.Address.Value.Url}");
+        services.Log.Info($"node '{services.Options.Name}' of the domain at {store.Place}, API at {services.Address.Value.Url}");
     }
 
     public Task RunAsync(Action ready, CancellationToken stop) => node.RunAsync(ready, stop);
@@ -51,7 +51,7 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             new WaitingGuests(store.Place, async () => (await store.SpaceAsync()).FreeBytes, volume => Find(volume)?.MaximumBytes, refusals, clock),
             new LocalProbe(ports.Files, volume => Find(volume)?.Socket), GrowthPolicy.Default, clock, new MonitorInstruments(metrics.Meter), log)
         {
-            Roll = new WatchedGuestsFile(sockets, BootId.Read()), History = history, GrowsAlone = volume => Find(new VolumeKey(store.Uuid, volume))?.AllocatedBytes ?? 0,
+            Store = new WatchedGuestsFile(sockets, BootId.Read()), History = history, GrowsAlone = volume => Find(new VolumeKey(store.Uuid, volume))?.AllocatedBytes ?? 0,
         };
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var node = new LocalNode(
@@ -59,7 +59,7 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
             ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
         metrics.Readings = () => new NodeReadings(
-            HostLook.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes, HeldWrites: 0,
+            HostReport.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes, HeldWrites: 0,
             WatchdogUnsafe: false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());

@@ -5,7 +5,7 @@ namespace OvirtSpm.Storage.Local.Hosting;
 /// <summary>The host service of a local domain, which has no other hosts and no SPM role to hand over.</summary>
 sealed class OnlyHost(string name) : IHostService
 {
-    public Task<HandOverNoticeReply> HearAsync(HandOverNotice notice) => throw Alone;
+    public Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice) => throw Alone;
 
     public Task<HandOverReply> HandOverAsync(HandOverRequest request) => throw Alone;
 
@@ -14,7 +14,7 @@ sealed class OnlyHost(string name) : IHostService
             $"this domain is on local storage of host '{name}' and is not shared with other hosts. "
             + $"Contact the node of '{host}' with --url.");
 
-    public Task<HostWishesReply> WishAsync(HostWishesRequest request) => throw Alone;
+    public Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request) => throw Alone;
 
     public Task<RekeyReply> RekeyAsync() => throw Alone;
 

@@ -7,9 +7,9 @@ namespace OvirtSpm.Storage.Local.Kernel;
 /// <param name="folder">Null for <c>SPM_KEPT</c>, or the default directory if that is not set.</param>
 sealed class KeptVolumes(Guid domain, string? folder = null)
 {
-    const string Usual = "/var/lib/spm/kept";
+    const string DefaultFolder = "/var/lib/spm/kept";
 
-    string Folder => $"{folder ?? Environment.GetEnvironmentVariable("SPM_KEPT") ?? Usual}/{domain}";
+    string Folder => $"{folder ?? Environment.GetEnvironmentVariable("SPM_KEPT") ?? DefaultFolder}/{domain}";
 
     /// <summary>Saves a volume's metadata. Errors are ignored, because the copy is needed only for disaster recovery.</summary>
     public void Keep(VolumeNotes notes) => Try(() =>

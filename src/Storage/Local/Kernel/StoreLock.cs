@@ -3,7 +3,7 @@ namespace OvirtSpm.Storage.Local.Kernel;
 /// <summary>The lock that makes one process the owner of a local store.</summary>
 sealed class StoreLock : IDisposable
 {
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     readonly FileStream held;
     readonly string owner;
@@ -34,7 +34,7 @@ sealed class StoreLock : IDisposable
                         ? $"a node is serving {place}: connect to it with --url {url}, and omit --domain."
                         : $"another node is serving {place} at {url}. Stop that one first.");
                 }
-                await Task.Delay(LookInterval, stop);
+                await Task.Delay(PollInterval, stop);
                 continue;
             }
             catch (UnauthorizedAccessException refused)

@@ -10,7 +10,7 @@ sealed class VolumeDevice : IOpenFile
     const int Threads = 4;
 
     readonly DirectBlockDevice device;
-    DeviceHandle? alone;
+    DeviceHandle? exclusive;
 
     VolumeDevice(DirectBlockDevice device, int sectorSize)
     {
@@ -43,7 +43,7 @@ sealed class VolumeDevice : IOpenFile
         {
             return Marshal.GetLastPInvokeError() is var errno && errno == Errno.EBUSY ? false : throw new IOException($"{device.Path} cannot be locked: {Errno.Text(errno)}.", errno);
         }
-        alone = new DeviceHandle(descriptor);
+        exclusive = new DeviceHandle(descriptor);
         return true;
     }
 
@@ -56,7 +56,7 @@ sealed class VolumeDevice : IOpenFile
 
     public void Dispose()
     {
-        alone?.Dispose();
+        exclusive?.Dispose();
         device.Dispose();
     }
 }

@@ -2,8 +2,8 @@ namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>A template in a file or an NBD export. It must not change until it has been read completely.</summary>
 /// <param name="shown">The address without passwords, for messages.</param>
-/// <param name="leave">Detaches the source; returns an error message, or null on success.</param>
-sealed class FileSource(ITemplateSource content, IImageFile file, string shown, Func<Task<string?>> leave, Action<string> note) : ITemplateSource
+/// <param name="detach">Detaches the source; returns an error message, or null on success.</param>
+sealed class FileSource(ITemplateSource content, IImageFile file, string shown, Func<Task<string?>> detach, Action<string> note) : ITemplateSource
 {
     public long SizeBytes => content.SizeBytes;
 
@@ -34,7 +34,7 @@ sealed class FileSource(ITemplateSource content, IImageFile file, string shown, 
         finally
         {
             file.Dispose();
-            if (await leave() is { } why)
+            if (await detach() is { } why)
             {
                 note(why);
             }

@@ -8,9 +8,9 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// <remarks>QEMU's tools read it through a socket of this process, as they read files, because they run as an unprivileged user.</remarks>
 sealed class NbdImage : IImageFile
 {
-    const int UsualPort = 10809;
+    const int DefaultPort = 10809;
 
-    static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(20);
+    static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(20);
 
     readonly NbdClient client;
     readonly NbdMap map;
@@ -28,7 +28,7 @@ sealed class NbdImage : IImageFile
         var export = address.Path.StartsWith('/') ? address.Path[1..] : address.Path;
         if (address is { Scheme: "nbd", Host.Length: > 0, User: "", Query: "" })
         {
-            return (new DnsEndPoint(Uri.UnescapeDataString(address.Host.Trim('[', ']')), address.Port ?? UsualPort), export);
+            return (new DnsEndPoint(Uri.UnescapeDataString(address.Host.Trim('[', ']')), address.Port ?? DefaultPort), export);
         }
         if (address is { Scheme: "nbd+unix", Host: "", User: "", Port: null } && address.Query.StartsWith("socket=", StringComparison.Ordinal)
             && Uri.UnescapeDataString(address.Query[7..]) is ['/', ..] path)
@@ -52,7 +52,7 @@ sealed class NbdImage : IImageFile
     public static async Task<NbdImage> OpenAsync(TemplateAddress address, string shown, TimeProvider clock, CancellationToken stop)
     {
         var (place, export) = Read(address);
-        using var limit = new CancellationTokenSource(AnswerLimit, clock);
+        using var limit = new CancellationTokenSource(ConnectTimeout, clock);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
         NbdClient? client = null;
         try
@@ -65,7 +65,7 @@ sealed class NbdImage : IImageFile
             await (client?.DisposeAsync() ?? ValueTask.CompletedTask);
             stop.ThrowIfCancellationRequested();
             throw Refusal.Unavailable($"{shown} cannot be reached: "
-                + $"{(failed is IOException ? failed.Message : $"no response within {AnswerLimit.TotalSeconds:0} s")}. Is the server "
+                + $"{(failed is IOException ? failed.Message : $"no response within {ConnectTimeout.TotalSeconds:0} s")}. Is the server "
                 + "running there, with this export?");
         }
     }

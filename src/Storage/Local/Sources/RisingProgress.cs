@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>Passes on only increasing progress values, because concurrent parts of a job finish in any order.</summary>
-sealed class RisingProgress(IProgress<double> told) : IProgress<double>
+sealed class RisingProgress(IProgress<double> inner) : IProgress<double>
 {
     readonly Lock gate = new();
     double last = -1;
@@ -12,7 +12,7 @@ sealed class RisingProgress(IProgress<double> told) : IProgress<double>
         {
             if (value > last)
             {
-                told.Report(last = value);
+                inner.Report(last = value);
             }
         }
     }

@@ -9,7 +9,7 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// <remarks>It runs as root with user-supplied input, so the program and its directory must be writable only by root.</remarks>
 sealed class SchemeProgram
 {
-    public const string UsualFolder = "/etc/spm/schemes";
+    public const string DefaultFolder = "/etc/spm/schemes";
 
     static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
@@ -73,19 +73,19 @@ sealed class SchemeProgram
     async Task<string> RunAsync(string verb, CancellationToken stop)
     {
         using var limit = new CancellationTokenSource(Limit, clock);
-        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", makesFiles: true);
+        using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", createsFiles: true);
         var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
         // Kill its children, too, or a hung mount command would keep running.
         if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
-            throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await SaidAsync(complaint)}.");
+            throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await ErrorTextAsync(complaint)}.");
         }
         return process.ExitCode == 0 ? await answer.AllAsync(clock)
             : throw Refusal.Unavailable(
-                $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await SaidAsync(complaint)}.");
+                $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await ErrorTextAsync(complaint)}.");
     }
 
-    async Task<string> SaidAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } said
-        ? $": {address.Hide(said)}"
+    async Task<string> ErrorTextAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } text
+        ? $": {address.Hide(text)}"
         : " and printed no error";
 }

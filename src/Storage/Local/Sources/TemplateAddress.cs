@@ -26,11 +26,11 @@ sealed partial record TemplateAddress(string Typed, string Scheme, string User, 
     public string Shown => $"{Scheme}:{(Typed.AsSpan(Scheme.Length + 1).StartsWith("//") ? "//" : "")}{(User.Length > 0 ? Hidden + "@" : "")}{Host}{(Port is { } port ? $":{port}" : "")}{TypedPath}{(Query.Length == 0 ? "" : IsPlain(Scheme) ? "?" + Query : "?" + Hidden)}";
 
     /// <summary>Removes this address's secrets from a program's output.</summary>
-    public string Hide(string said)
+    public string Hide(string output)
     {
         string[] parts = [User, User[(User.IndexOf(':', StringComparison.Ordinal) + 1)..], .. IsPlain(Scheme) ? [] : Query.Split('&').Select(part => part[(part.IndexOf('=', StringComparison.Ordinal) + 1)..])];
         return parts.SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }).Where(part => part.Length > 0).Distinct().OrderByDescending(part => part.Length)
-            .Aggregate(said.Replace(Typed, Shown, StringComparison.Ordinal), (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
+            .Aggregate(output.Replace(Typed, Shown, StringComparison.Ordinal), (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
     }
 
     /// <summary>Whether the scheme's query string is known to contain no password.</summary>

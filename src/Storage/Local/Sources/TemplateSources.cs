@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// <param name="note">Receives warnings for the user.</param>
 /// <param name="schemes">The directory of the helper programs for other schemes.</param>
 sealed class TemplateSources(
-    IVolumeServer server, string scratch, Func<string, IImageFile> open, IDiskFiles disks, TimeProvider clock, Action<string> note, string schemes = SchemeProgram.UsualFolder) : ITemplateSources
+    IVolumeServer server, string scratch, Func<string, IImageFile> open, IDiskFiles disks, TimeProvider clock, Action<string> note, string schemes = SchemeProgram.DefaultFolder) : ITemplateSources
 {
     const string Tree = "tree";
 
@@ -29,7 +29,7 @@ sealed class TemplateSources(
         switch (address.Scheme)
         {
             case "file":
-                return given with { Uri = $"file://{Written(PathOf(address))}", Format = format };
+                return given with { Uri = $"file://{EncodePath(PathOf(address))}", Format = format };
             case "nbd" or "nbd+unix":
                 NbdImage.Read(address);
                 return format != Tree ? given with { Format = format }
@@ -54,7 +54,7 @@ sealed class TemplateSources(
         {
             case "spm":
                 return new DiskSource(await RemoteDisk.OpenAsync(
-                    $"http://{address.Host}:{address.Port ?? NodeAddress.UsualPort}", address.User.Length > 0 ? Uri.UnescapeDataString(address.User) : null, VolumeOf(address), address.Shown, stop), disks);
+                    $"http://{address.Host}:{address.Port ?? NodeAddress.DefaultPort}", address.User.Length > 0 ? Uri.UnescapeDataString(address.User) : null, VolumeOf(address), address.Shown, stop), disks);
             case "file" or "nbd" or "nbd+unix":
                 return await OpenAsync(address, address.Shown, origin, () => Task.FromResult<string?>(null), stop);
             default:
@@ -62,7 +62,7 @@ sealed class TemplateSources(
                 var place = await program.AttachAsync(stop);
                 try
                 {
-                    return await OpenAsync(TemplateAddress.Parse(place.StartsWith('/') ? $"file://{Written(place)}" : place), address.Shown, origin, program.DetachAsync, stop);
+                    return await OpenAsync(TemplateAddress.Parse(place.StartsWith('/') ? $"file://{EncodePath(place)}" : place), address.Shown, origin, program.DetachAsync, stop);
                 }
                 catch
                 {
@@ -72,12 +72,12 @@ sealed class TemplateSources(
         }
     }
 
-    async Task<ITemplateSource> OpenAsync(TemplateAddress address, string shown, TemplateOrigin origin, Func<Task<string?>> leave, CancellationToken stop)
+    async Task<ITemplateSource> OpenAsync(TemplateAddress address, string shown, TemplateOrigin origin, Func<Task<string?>> detach, CancellationToken stop)
     {
         var file = address.Scheme == "file" ? OpenFile(PathOf(address), shown) : await NbdImage.OpenAsync(address, shown, clock, stop);
         try
         {
-            return new FileSource(await SourceReading.RunAsync(file, shown, () => ReadAsync(file, shown, origin, stop), stop), file, shown, leave, note);
+            return new FileSource(await SourceReading.RunAsync(file, shown, () => ReadAsync(file, shown, origin, stop), stop), file, shown, detach, note);
         }
         catch
         {
@@ -96,7 +96,7 @@ sealed class TemplateSources(
         {
             return new TreeSource(file, shown, origin.AllowDevices, clock);
         }
-        var image = await ImageSource.OpenStillAsync(shown, Enum.Parse<DiskFormat>(origin.Format, ignoreCase: true), file);
+        var image = await ImageSource.OpenLockedAsync(shown, Enum.Parse<DiskFormat>(origin.Format, ignoreCase: true), file);
         if (image.Doubt is { } doubt)
         {
             note(doubt);
@@ -125,5 +125,5 @@ sealed class TemplateSources(
             $"'{address.Shown}' is not the address of a volume: use spm://HOST:PORT/VOLUME, with any node of its domain.");
 
     /// <summary>Encodes a path for a URL, escaping only what is necessary, so that the result is canonical and readable.</summary>
-    static string Written(string path) => string.Concat(path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));
+    static string EncodePath(string path) => string.Concat(path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));
 }

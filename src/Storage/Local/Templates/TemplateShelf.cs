@@ -25,7 +25,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
                 : throw Refusal.Conflict($"volume {uuid} already exists and is not this template. Choose another uuid.");
         }
         await store.RegisterAsync(notes);
-        return await ThereAsync(uuid);
+        return await RequireAsync(uuid);
     }
 
     /// <summary>Fetches a template once for all concurrent callers. The fetch is canceled only when all of them have canceled.</summary>
@@ -37,7 +37,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
         }
         while (true)
         {
-            var mine = new SharedFetch((told, ended) => CopyAsync(template, told, ended));
+            var mine = new SharedFetch((shared, ended) => CopyAsync(template, shared, ended));
             var fetch = fetches.GetOrAdd(template.Uuid, mine);
             try
             {
@@ -54,7 +54,7 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
                 }
             }
             // The fetch was abandoned just before this caller could join it.
-            template = await ThereAsync(template.Uuid);
+            template = await RequireAsync(template.Uuid);
             if (template.IsThere)
             {
                 return template;
@@ -65,17 +65,17 @@ sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpa
     async Task<StoredVolume> CopyAsync(StoredVolume template, IProgress<double> progress, CancellationToken stop)
     {
         // Another fetch may have completed since the caller checked.
-        if (await ThereAsync(template.Uuid) is { IsThere: true } there)
+        if (await RequireAsync(template.Uuid) is { IsThere: true } there)
         {
             return there;
         }
         await using var source = await sources.OpenAsync(template.Notes.From!, stop);
         await space.RefuseFullAsync(0, 0, $"template {LocalDescription.Called(template.Notes)} was not fetched");
-        await using var draft = await store.MakeAsync(template.Notes with { SizeBytes = source.SizeBytes }, new Progress<double>(), stop);
+        await using var draft = await store.CreateAsync(template.Notes with { SizeBytes = source.SizeBytes }, new Progress<double>(), stop);
         await source.FillAsync(draft.Path, progress, stop);
         stop.ThrowIfCancellationRequested();
         return await draft.PublishAsync();
     }
 
-    async Task<StoredVolume> ThereAsync(Guid uuid) => await store.FindAsync(uuid) ?? throw Refusal.NotFound($"template {uuid} was forgotten meanwhile.");
+    async Task<StoredVolume> RequireAsync(Guid uuid) => await store.FindAsync(uuid) ?? throw Refusal.NotFound($"template {uuid} was forgotten meanwhile.");
 }

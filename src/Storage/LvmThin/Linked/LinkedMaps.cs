@@ -30,18 +30,18 @@ sealed class LinkedMaps(DeviceMapper kernel)
     /// <param name="template">The device number of the template's NBD device.</param>
     /// <returns>The path for guests.</returns>
     /// <exception cref="Refusal">A device is open with a different table or access mode.</exception>
-    public string Make(Guid volume, string own, string pool, string template, long sizeBytes, bool readOnly)
+    public string Ensure(Guid volume, string own, string pool, string template, long sizeBytes, bool readOnly)
     {
         var below = kernel.Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         var number = below.Live is [{ Type: "thin" } line] && line.Parameters.Split(' ') is [_, var id] ? id
             : throw Refusal.Conflict($"volume {volume} is mapped, but not as a thin volume: see 'dmsetup table {below.Name}'.");
-        Make(own + Keeper, NameOf(volume) + "-keep", new MapTarget(0, 1, "linear", $"{below.Number} 0"), readOnly: true);
+        Ensure(own + Keeper, NameOf(volume) + "-keep", new MapTarget(0, 1, "linear", $"{below.Number} 0"), readOnly: true);
         var poolNumber = kernel.Find(pool)?.Number ?? throw Refusal.Unavailable("the thin pool is not active.");
-        Make(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"), readOnly);
+        Ensure(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"), readOnly);
         var map = Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         // Disable discards: a discarded range would read as the template again, even if the guest had zeroed it.
         File.WriteAllText($"/sys/dev/block/{map.Number}/queue/discard_max_bytes", "0");
-        return kernel.MakeNode(map);
+        return kernel.EnsureNode(map);
     }
 
     /// <returns>False if one of the devices is open.</returns>
@@ -60,7 +60,7 @@ sealed class LinkedMaps(DeviceMapper kernel)
         return true;
     }
 
-    void Make(string uuid, string name, MapTarget wanted, bool readOnly)
+    void Ensure(string uuid, string name, MapTarget wanted, bool readOnly)
     {
         var there = kernel.Find(uuid);
         bool DiffersAtMostInSize(MapState map) =>

@@ -13,10 +13,10 @@ namespace OvirtSpm.Storage.LvmThin.Linked;
 sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
 {
     /// <summary>How often to check for a cache process that its supervisor could not restart.</summary>
-    static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Keeps a template's server from being stopped while another volume is attaching to it.</summary>
-    readonly SemaphoreSlim alone = new(1);
+    readonly SemaphoreSlim gate = new(1);
 
     LinkedMaps Maps => new(store.Kernel);
 
@@ -31,7 +31,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             throw Refusal.Unsupported($"{LocalDescription.Called(template.Notes)} is a directory tree, not a disk.");
         }
-        await alone.WaitAsync(stop);
+        await gate.WaitAsync(stop);
         try
         {
             await using var client = await NbdClient.ConnectAsync(await templates.ServeAsync(template.Notes, stop), template.Name, stop);
@@ -39,7 +39,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 
@@ -48,12 +48,12 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     public async Task<string> AttachAsync(ThinGroup group, ThinVolume volume, bool readOnly)
     {
         var what = $"cannot activate volume {LocalDescription.Called(volume.Notes)}";
-        await alone.WaitAsync();
+        await gate.WaitAsync();
         try
         {
             var device = await ConnectAsync(group, volume, CancellationToken.None);
             await store.Lvm.RunAsync(what, "lvchange", "-ay", "-K", store.NameOf(volume));
-            return Maps.Make(volume.Notes.Uuid, group.MapOf(volume.Logical), group.PoolMap, device, volume.Logical.SizeBytes, readOnly);
+            return Maps.Ensure(volume.Notes.Uuid, group.MapOf(volume.Logical), group.PoolMap, device, volume.Logical.SizeBytes, readOnly);
         }
         catch (Exception failed) when (failed is IOException or Refusal)
         {
@@ -62,13 +62,13 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 
     public async Task DetachAsync(ThinGroup group, ThinVolume volume)
     {
-        await alone.WaitAsync();
+        await gate.WaitAsync();
         try
         {
             if (!await TryUnmapAsync(group, volume))
@@ -80,7 +80,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 
@@ -154,10 +154,10 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     {
         while (!stop.IsCancellationRequested)
         {
-            await Task.Delay(LookInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!stop.IsCancellationRequested && NbdDevices.List(templates.Sockets).Any(device => device.IsUsed))
             {
-                await LookAfterAsync(stop);
+                await PollAsync(stop);
             }
         }
     }
@@ -165,12 +165,12 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     /// <summary>Deletes the cache of a removed template.</summary>
     public Task ForgetAsync(Guid template) => templates.ForgetAsync(template);
 
-    async Task LookAfterAsync(CancellationToken stop)
+    async Task PollAsync(CancellationToken stop)
     {
-        await alone.WaitAsync(CancellationToken.None);
+        await gate.WaitAsync(CancellationToken.None);
         try
         {
-            await ReconnectAsync(await store.LookAsync(), stop);
+            await ReconnectAsync(await store.ReadGroupAsync(), stop);
         }
         catch (Exception later) when (later is Refusal or IOException)
         {
@@ -178,7 +178,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
         finally
         {
-            alone.Release();
+            gate.Release();
         }
     }
 

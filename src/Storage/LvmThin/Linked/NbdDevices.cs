@@ -18,7 +18,7 @@ static class NbdDevices
     /// <summary>
     /// The dead connection timeout. It is ten years because there is no value for "forever": 0 fails requests immediately.
     /// </summary>
-    const ulong PatienceSeconds = 10UL * 365 * 24 * 3600;
+    const ulong DeadTimeoutSeconds = 10UL * 365 * 24 * 3600;
 
     const ulong HasFlags = 1, ReadOnly = 2;
 
@@ -28,7 +28,7 @@ static class NbdDevices
     const ulong BlockBytes = 512;
 
     /// <summary>How often the kernel rechecks a request that was in flight when the server exited.</summary>
-    const string LookMilliseconds = "5000";
+    const string IoTimeoutMilliseconds = "5000";
 
     /// <summary>Reconnects the socket's device, if it has one, after a restart of the server.</summary>
     public static async Task ReconnectAsync(string socketPath, string export, CancellationToken stop)
@@ -76,7 +76,7 @@ static class NbdDevices
             family, NbdNetlink.Connect,
             [
                 .. NbdNetlink.Number(NbdNetlink.SizeBytes, (ulong)size), .. NbdNetlink.Number(NbdNetlink.BlockSizeBytes, BlockBytes), .. NbdNetlink.Number(NbdNetlink.Timeout, 0UL),
-                .. NbdNetlink.Number(NbdNetlink.ServerFlags, HasFlags | ReadOnly), .. NbdNetlink.Number(NbdNetlink.DeadConnectionTimeout, PatienceSeconds), .. NbdNetlink.Text(NbdNetlink.Backend, socketPath), .. connection,
+                .. NbdNetlink.Number(NbdNetlink.ServerFlags, HasFlags | ReadOnly), .. NbdNetlink.Number(NbdNetlink.DeadConnectionTimeout, DeadTimeoutSeconds), .. NbdNetlink.Text(NbdNetlink.Backend, socketPath), .. connection,
             ],
             NbdNetlink.Index);
         if (errno != 0 || answer is not { Length: >= 4 })
@@ -85,7 +85,7 @@ static class NbdDevices
                 + "'ls /sys/block/nbd*/pid' shows those in use.");
         }
         var index = (int)MemoryMarshal.Read<uint>(answer);
-        File.WriteAllText($"/sys/block/nbd{index}/queue/io_timeout", LookMilliseconds);
+        File.WriteAllText($"/sys/block/nbd{index}/queue/io_timeout", IoTimeoutMilliseconds);
         return NumberOf(index);
     }
 
@@ -140,7 +140,7 @@ static class NbdDevices
         {
             return there;
         }
-        await HostTool.AskAsync("kmod", "modprobe", "nbd");
+        await HostTool.CaptureAsync("kmod", "modprobe", "nbd");
         return NbdNetlink.FindFamily()
             ?? throw Refusal.Unavailable("the kernel has no NBD client: load the nbd module ('modprobe nbd'), "
                 + "or omit --now to fetch the template first.");

@@ -15,11 +15,11 @@ sealed class FastBtrfs : IFastDisk
     public LocalPlace Domain => new BtrfsPlace(Folder);
 
     /// <param name="disk">The result takes ownership of this device.</param>
-    public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
+    public static async Task<IFastDisk> CreateAsync(RunDirectory run, LoopDevice disk)
     {
-        var made = new FastBtrfs(disk, run.At("fast"));
-        await BtrfsDomain.CreateAsync(made.Folder, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false, run.At("kept")));
-        return made;
+        var created = new FastBtrfs(disk, run.At("fast"));
+        await BtrfsDomain.CreateAsync(created.Folder, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false, run.At("kept")));
+        return created;
     }
 
     public async Task<VerifiedFact> SnapshotsAsync(int machines)
@@ -31,7 +31,7 @@ sealed class FastBtrfs : IFastDisk
     public async Task<VerifiedFact> CheckAsync()
     {
         await HostTool.RunAsync("mount", "umount", Folder);
-        var (code, _, complaint) = await HostTool.AskAsync("btrfs-progs", "btrfs", "check", "--readonly", disk.Path);
+        var (code, _, complaint) = await HostTool.CaptureAsync("btrfs-progs", "btrfs", "check", "--readonly", disk.Path);
         return new VerifiedFact("btrfs check", code == 0 ? "the file system has no errors" : complaint.Trim(), code == 0);
     }
 

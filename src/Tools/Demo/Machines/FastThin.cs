@@ -25,18 +25,18 @@ sealed class FastThin : IFastDisk
     public LocalPlace Domain => new ThinPlace(group);
 
     /// <param name="disk">The result takes ownership of this device.</param>
-    public static async Task<IFastDisk> MakeAsync(RunDirectory run, LoopDevice disk)
+    public static async Task<IFastDisk> CreateAsync(RunDirectory run, LoopDevice disk)
     {
-        var made = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
+        var created = new FastThin(disk, RunDirectory.Prefix + $"{ProcessIdentity.Own}".Replace(' ', '-'), run.At("fast"));
         try
         {
-            await ThinDomain.CreateAsync(made.group, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false));
-            await made.MountAsync();
-            return made;
+            await ThinDomain.CreateAsync(created.group, new(Guid.NewGuid(), StoreSettings.Default, disk.Path, Wipe: false));
+            await created.MountAsync();
+            return created;
         }
         catch
         {
-            await made.DisposeAsync();
+            await created.DisposeAsync();
             throw;
         }
     }
@@ -45,14 +45,14 @@ sealed class FastThin : IFastDisk
     /// Removes the volume groups of killed runs. They must also be on a single loop device, because a group on a real disk could have such
     /// a name.
     /// </summary>
-    public static async Task RemoveLeftoversAsync(Action<string> told)
+    public static async Task RemoveLeftoversAsync(Action<string> report)
     {
         foreach (var name in (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "vg_name")).Split('\n', StringSplitOptions.TrimEntries).Where(name => name.StartsWith(RunDirectory.Prefix, StringComparison.Ordinal)))
         {
             if (ProcessIdentity.TryParse(name[RunDirectory.Prefix.Length..].Replace('-', ' ')) is { IsAlive: false }
                 && (await HostTool.RunAsync(Package, "vgs", "--noheadings", "-o", "pv_name", name)).Trim().Split('\n') is [var only] && only.StartsWith("/dev/loop", StringComparison.Ordinal))
             {
-                told(await ThinDomain.DiscardAsync(name) is { } error
+                report(await ThinDomain.DiscardAsync(name) is { } error
                     ? $"cannot remove volume group {name}, left by an earlier run: {error}"
                     : $"removed volume group {name}, left by an earlier run");
             }
@@ -72,14 +72,14 @@ sealed class FastThin : IFastDisk
         var pool = (await HostTool.RunAsync(Package, "lvs", "--noheadings", "-o", "lv_name", "-S", "segtype=thin-pool", group)).Trim();
         var map = LvmDeviceName.Of(group, pool);
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "reserve_metadata_snap");
-        var (code, _, complaint) = await HostTool.AskAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
+        var (code, _, complaint) = await HostTool.CaptureAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "release_metadata_snap");
         return new VerifiedFact("thin_check", code == 0 ? "the pool has no errors" : complaint.Trim(), code == 0);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await HostTool.AskAsync("mount", "umount", "-q", Folder);
+        await HostTool.CaptureAsync("mount", "umount", "-q", Folder);
         await ThinDomain.DiscardAsync(group);
         disk.Dispose();
     }

@@ -38,14 +38,14 @@ static class MachineLoad
     {
         using var parent = new ProcessRunner.Parent("demo load");
         using var process = await parent.StartAsync(
-            ["--", "qemu-io", "-t", "none", "-f", format, image], "qemu-io could outlive the demo", "", talks: true);
-        var said = new StringBuilder();
-        var reading = Task.WhenAll(CollectAsync(process.StandardOutput, said), CollectAsync(process.StandardError, said));
+            ["--", "qemu-io", "-t", "none", "-f", format, image], "qemu-io could outlive the demo", "", keepInputOpen: true);
+        var output = new StringBuilder();
+        var reading = Task.WhenAll(CollectAsync(process.StandardOutput, output), CollectAsync(process.StandardError, output));
         await process.StandardInput.WriteAsync(string.Concat(commands.Select(command => command + "\n").Append("quit\n")).AsMemory(), stop);
         process.StandardInput.Close();
         await process.WaitForExitAsync(stop);
         await reading;
-        if (said.ToString() is var text && (process.ExitCode != 0 || text.Contains("failed", StringComparison.OrdinalIgnoreCase)))
+        if (output.ToString() is var text && (process.ExitCode != 0 || text.Contains("failed", StringComparison.OrdinalIgnoreCase)))
         {
             throw Refusal.Damaged($"qemu-io on {image}: {text.Split('\n').FirstOrDefault(line => line.Contains("failed", StringComparison.OrdinalIgnoreCase)) ?? text.Trim()}");
         }

@@ -26,18 +26,18 @@ static class MachinesDemo
         }
         if (Environment.GetEnvironmentVariable(Inside) is null)
         {
-            return await AgainAsync(stop);
+            return await RunInNamespaceAsync(stop);
         }
         IDemoView view = new PlainView();
         // Before the volume groups: a dmeventd that lvm2 started keeps a killed run's mounts until their mount points are removed.
-        Leftovers.Remove(view.Say);
+        Leftovers.Remove(view.Report);
         if (kind == LocalDomain.Thin)
         {
             if (DeviceMapper.TryOpen() is null)
             {
                 throw Refusal.Unavailable("this kernel has no device-mapper, which LVM needs: run the demo on a host or in a virtual machine that has it. '--kind btrfs' shows the same here.");
             }
-            await FastThin.RemoveLeftoversAsync(view.Say);
+            await FastThin.RemoveLeftoversAsync(view.Report);
         }
         using var run = RunDirectory.Create(options.Keep, NeededBytes);
         var summary = await RunAsync(kind, view, run, stop);
@@ -49,11 +49,11 @@ static class MachinesDemo
         {
             summary.Print();
         }
-        return summary.Held ? 0 : 1;
+        return summary.Passed ? 0 : 1;
     }
 
     /// <summary>Runs the same command again in a private mount namespace.</summary>
-    static async Task<int> AgainAsync(CancellationToken stop)
+    static async Task<int> RunInNamespaceAsync(CancellationToken stop)
     {
         var start = new ProcessStartInfo("unshare", ["--mount", "--propagation", "private", "setpriv", "--pdeathsig", "TERM", "--", Environment.ProcessPath!, .. Environment.GetCommandLineArgs()[1..]]);
         start.Environment[Inside] = "1";
@@ -64,20 +64,20 @@ static class MachinesDemo
 
     static async Task<MachinesSummary> RunAsync(string kind, IDemoView view, RunDirectory run, CancellationToken stop)
     {
-        view.Say("creating the shared storage and a template on it");
-        using var shared = await SharedStorage.MakeAsync(Path.Combine(run.Data, "shared.img"), run.At("shared"), SharedBytes);
+        view.Report("creating the shared storage and a template on it");
+        using var shared = await SharedStorage.CreateAsync(Path.Combine(run.Data, "shared.img"), run.At("shared"), SharedBytes);
         var template = $"{shared.Path}/template.qcow2";
         await HostTool.RunAsync("qemu-utils", "qemu-img", "create", "-q", "-f", "qcow2", template, "1G");
         await MachineLoad.WriteTemplateAsync(template, stop);
 
         Environment.SetEnvironmentVariable("SPM_KEPT", run.At("kept"));
         var disk = Attach(Path.Combine(run.Data, "disk.img"));
-        await using var fast = await (kind == LocalDomain.Thin ? FastThin.MakeAsync(run, disk) : FastBtrfs.MakeAsync(run, disk));
+        await using var fast = await (kind == LocalDomain.Thin ? FastThin.CreateAsync(run, disk) : FastBtrfs.CreateAsync(run, disk));
         var loads = new List<Load>();
 
-        view.Say($"{Machines} machines, conventional layout: template and disks on the shared storage");
+        view.Report($"{Machines} machines, conventional layout: template and disks on the shared storage");
         loads.Add(await shared.CountAsync("template, disks and homes", () => OverlaysAsync(shared.Path, shared.Path, template, stop)));
-        view.Say("the same with their disks on this host");
+        view.Report("the same with their disks on this host");
         loads.Add(await shared.CountAsync("template and homes", () => OverlaysAsync(shared.Path, fast.Folder, template, stop)));
 
         await using var pool = fast.Domain.Open();
@@ -85,11 +85,11 @@ static class MachinesDemo
         var began = Stopwatch.GetTimestamp();
         var fetch = await shared.CountAsync("the single fetch", () => pool.AskAsync(new FetchTemplateRequest("template"), stop: stop));
         var fetched = Stopwatch.GetElapsedTime(began);
-        view.Say($"the template is on this host, after {fetched.TotalSeconds:0.0} s");
+        view.Report($"the template is on this host, after {fetched.TotalSeconds:0.0} s");
         began = Stopwatch.GetTimestamp();
         var machines = await Task.WhenAll(Enumerable.Range(1, Machines).Select(number => pool.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", $"vm{number}", Parent: "template"), stop: stop)));
         var created = Stopwatch.GetElapsedTime(began);
-        view.Say($"{Machines} machines created in {created.TotalSeconds:0.00} s");
+        view.Report($"{Machines} machines created in {created.TotalSeconds:0.00} s");
         var own = (await Task.WhenAll(machines.Select(machine => pool.AskAsync(new GetVolumeRequest(machine.Volume), stop: stop)))).Sum(machine => machine.OwnBytes ?? 0);
         var facts = new List<VerifiedFact> { await fast.SnapshotsAsync(Machines) };
 

@@ -14,7 +14,7 @@ sealed record MachinesSummary(
     string Kind, int Machines, double FetchSeconds, double CreateSeconds, long OwnBytes, IReadOnlyList<Load> Shared, IReadOnlyList<VerifiedFact> Verified)
 {
     [JsonIgnore]
-    public bool Held => Verified.Count > 0 && Verified.All(fact => fact.Ok);
+    public bool Passed => Verified.Count > 0 && Verified.All(fact => fact.Ok);
 
     public void Print()
     {
@@ -27,7 +27,7 @@ sealed record MachinesSummary(
         Console.Out.WriteLine();
         Console.Out.WriteLine($"{Machines} machines created in {CreateSeconds:0.00} s, after {FetchSeconds:0.0} s to fetch the template. "
             + $"They use {SizeText.Format(OwnBytes)} of their own.");
-        Console.Out.WriteLine(Held ? "All checks passed." : "Some checks FAILED.");
+        Console.Out.WriteLine(Passed ? "All checks passed." : "Some checks FAILED.");
     }
 
     static string Less(long now, long first) => now == first ? "" : $"{100.0 * (first - now) / first:0} % less";

@@ -13,7 +13,7 @@ sealed class SharedStorage : IDisposable
     public string Path { get; }
 
     /// <summary>Creates the stand-in for a shared array or file server.</summary>
-    public static async Task<SharedStorage> MakeAsync(string file, string path, long bytes)
+    public static async Task<SharedStorage> CreateAsync(string file, string path, long bytes)
     {
         using (var image = File.OpenHandle(file, FileMode.CreateNew, FileAccess.Write))
         {

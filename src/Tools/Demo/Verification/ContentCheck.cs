@@ -50,7 +50,7 @@ static class ContentCheck
             {
                 var length = (int)Math.Min(RequestBytes, end - offset);
                 var error = await disk.ReadAsync(offset, buffer.AsMemory(0, length), stop);
-                var trouble = error != 0 ? $"reading {length} bytes at {offset} failed with error {error}" : Judge(pattern, offset, buffer.AsSpan(0, length), writtenBytes);
+                var trouble = error != 0 ? $"reading {length} bytes at {offset} failed with error {error}" : FindMismatch(pattern, offset, buffer.AsSpan(0, length), writtenBytes);
                 if (trouble is not null)
                 {
                     Interlocked.CompareExchange(ref firstWrong, trouble, null);
@@ -60,7 +60,7 @@ static class ContentCheck
         return firstWrong;
     }
 
-    static string? Judge(PatternData pattern, long offset, ReadOnlySpan<byte> found, long writtenBytes)
+    static string? FindMismatch(PatternData pattern, long offset, ReadOnlySpan<byte> found, long writtenBytes)
     {
         var written = (int)Math.Clamp(writtenBytes - offset, 0, found.Length);
         if (pattern.FirstWrong(offset, found[..written]) is var at && at >= 0)

@@ -3,7 +3,7 @@ namespace OvirtSpm.Tools.Demo.Verification;
 /// <summary>Runs stock lvm2 on one device, isolated from the host's configuration, locks, backups and device-mapper.</summary>
 sealed class Lvm
 {
-    static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
 
     readonly ChildProcesses children;
     readonly string device;
@@ -36,7 +36,7 @@ sealed class Lvm
             "--config", $$"""devices{use_devicesfile=0 filter=["a|^{{device}}$|","r|.*|"] hints="none"} global{locking_dir="{{home}}"} backup{backup=0 archive=0}""",
             .. arguments,
         ],
-        Patience,
+        CommandTimeout,
         stop,
         new Dictionary<string, string> { ["LVM_SYSTEM_DIR"] = home, ["LVM_SUPPRESS_FD_WARNINGS"] = "1" });
 }

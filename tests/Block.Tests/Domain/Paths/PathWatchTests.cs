@@ -73,7 +73,7 @@ public class PathWatchTests
         Assert.Contains("spm_device_paths{device=\"lun\",state=\"failed\"} 3\n", text);
     }
 
-    Task LookAsync() => watch.LookAsync(TestContext.Current.CancellationToken);
+    Task LookAsync() => watch.PollAsync(TestContext.Current.CancellationToken);
 
     sealed class ScriptedMultipath : IMultipath
     {

@@ -124,7 +124,7 @@ public sealed class DeviceRetirementTests
     public async Task R44_a_LUN_is_neither_removed_nor_reused_before_its_readers_have_followed(bool isMapped, bool restarts)
     {
         var (pool, kernel) = (await LeadAsync(), isMapped ? new FakeDeviceMapper() : null);
-        await pool.Pool.AskAsync(new VolumeChange.Share { Volume = "disk" });
+        await pool.Pool.AskAsync(new VolumeChange.MakeTemplate { Volume = "disk" });
         var host = await pool.JoinAsync(kernel);
         var active = await host.Activator.ActivateAsync("disk", readOnly: true);
         kernel?.Open();

@@ -39,7 +39,7 @@ public sealed class ChainMoveTests
     {
         var (source, target) = (await LeadAsync(await full.Value), await LeadAsync(await empty.Value));
         var other = TestTerm.Request(source.Work.Find("base").Uuid, bytes: 8 << 20) with { Alias = "other", Image = $"{Guid.NewGuid()}" };
-        await new ImageLabels(target.Work).ShareAsync(await target.Creation.CreateAsync(other));
+        await new ImageLabels(target.Work).MakeTemplateAsync(await target.Creation.CreateAsync(other));
 
         var move = new VolumeMove(source.Leaving, target.Arriving);
         Assert.Contains("a different volume", (await Assert.ThrowsAsync<Refusal>(() => move.RunAsync("db", unseen, default))).Message);
@@ -115,7 +115,7 @@ public sealed class ChainMoveTests
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync(TestDomain.Uuid, 4L << 20));
         var template = await term.Creation.CreateAsync(TestTerm.Request(Guid.NewGuid(), bytes: 8 << 20) with { Alias = "base" });
         await term.Cells.WriteAsync(term.Work.Layer(template), 0, 1);
-        await new ImageLabels(term.Work).ShareAsync(template);
+        await new ImageLabels(term.Work).MakeTemplateAsync(template);
         var disk = TestTerm.Request(Guid.NewGuid(), bytes: 0) with { Alias = "db", Parent = "base", Image = null };
         await term.Cells.WriteAsync(term.Work.Layer(await term.Creation.CreateAsync(disk)), 1, 2);
         await term.Cells.WriteAsync(term.Work.Layer(await term.Live.TakeSnapshotAsync(new("a") { Volume = "db" })), 2, 3);

@@ -24,7 +24,7 @@ public sealed class LongNameTests
         await term.Creation.CreateAsync(TestTerm.Request(child, bytes: 0) with { Parent = $"{volume}", Alias = new string('顧', longest) });
         await term.Images.ChangeAsync(new VolumeChange.Merge { Volume = $"{child}" }, null, CancellationToken.None);
         await ChangeAsync(term, new VolumeChange.Set(Legality: "illegal"));
-        await Assert.ThrowsAsync<Refusal>(() => ChangeAsync(term, new VolumeChange.Describe(new string('顧', longest + 2))));
+        await Assert.ThrowsAsync<Refusal>(() => ChangeAsync(term, new VolumeChange.Rename(new string('顧', longest + 2))));
         await Assert.ThrowsAsync<Refusal>(() => ChangeAsync(term, new VolumeChange.Set(Description: new string('顧', longest + 10))));
     }
 
@@ -56,7 +56,7 @@ public sealed class LongNameTests
             Assert.True(term.Term.Journal.Open.IsEmpty);
             Assert.Equal((1 << 20, 0L), (term.Work.Find($"{volume}").Slot!.CapacityBytes, await term.Cells.SizeAsync(term.Work.Layer(term.Work.Find($"{volume}")))));
         }
-        await ChangeAsync(term, new VolumeChange.Describe("db"));
+        await ChangeAsync(term, new VolumeChange.Rename("db"));
         await ChangeAsync(term, new VolumeChange.Resize(8000L << 30));
     }
 

@@ -85,9 +85,9 @@ public sealed class LiveOperationTests
         await verdicts.ChangeAsync(Host, 1, _ => []);
         await verdicts.ChangeAsync(Host, 1, _ => [Operation]);
 
-        await domain.Spm.WriteAsync(domain.Layout.VerdictOffsetBytes(Host, copy), garbage);
+        await domain.Spm.WriteAsync(domain.Layout.DecisionOffsetBytes(Host, copy), garbage);
         Assert.True(await verdicts.HasAsync(Host, Operation));
-        await domain.Spm.WriteAsync(domain.Layout.VerdictOffsetBytes(Host, 1 - copy), garbage);
+        await domain.Spm.WriteAsync(domain.Layout.DecisionOffsetBytes(Host, 1 - copy), garbage);
         Assert.Equal(RefusalCode.Damaged, (await Assert.ThrowsAsync<Refusal>(() => verdicts.HasAsync(Host, Operation))).Code);
     }
 

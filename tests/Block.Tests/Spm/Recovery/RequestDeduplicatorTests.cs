@@ -63,7 +63,7 @@ public sealed class RequestDeduplicatorTests
         await term.CreateAsync(Id(1), TestTerm.Request(volume));
         Assert.Equal(RefusalCode.Invalid, (await Assert.ThrowsAsync<Refusal>(() => term.DeleteAsync(Id(1), volume))).Code);
         Assert.NotNull(term.Term.Volumes.Find(volume));
-        term.Term.Journal.Later(new JournalRecord.Forgotten(7, life, 5));
+        term.Term.Journal.Enqueue(new JournalRecord.Forgotten(7, life, 5));
         await term.EndAsync();
         var next = await TestDomain.LeadAsync(term.Lun, epoch: 3);
         var refusal = await Assert.ThrowsAsync<Refusal>(() => next.ExtendAsync(Id(4), volume, 2 * Extent));

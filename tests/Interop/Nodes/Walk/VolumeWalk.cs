@@ -140,7 +140,7 @@ sealed class VolumeWalk(NodeCluster cluster, IReadOnlyList<SupervisedNode> nodes
     async Task<bool> RenameAsync(WalkVolume volume)
     {
         var alias = $"walk {random.Next(1_000_000)}";
-        await AskAsync((node, _) => node.AskAsync(new VolumeChange.Describe(alias) { Volume = volume.Uuid }));
+        await AskAsync((node, _) => node.AskAsync(new VolumeChange.Rename(alias) { Volume = volume.Uuid }));
         volume.Alias = alias;
         return true;
     }

@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Tests.Linux.Rings;
 [Trait("suite", "local")]
 public class RingProtocolTests : NbdProtocolTests
 {
-    public RingProtocolTests() => Assert.SkipWhen(Ring.WhyNot() is not null, "io_uring: this kernel or container refuses it");
+    public RingProtocolTests() => Assert.SkipWhen(Ring.WhyUnavailable() is not null, "io_uring: this kernel or container refuses it");
 
     protected override Stream StreamOf(Socket socket) => new RingStream(socket);
 

@@ -14,7 +14,7 @@ public sealed class RingTests : IDisposable
 
     public RingTests()
     {
-        Assert.SkipWhen(Ring.WhyNot() is not null, "io_uring: this kernel or container refuses it");
+        Assert.SkipWhen(Ring.WhyUnavailable() is not null, "io_uring: this kernel or container refuses it");
         file = new(1 << 20);
     }
 
@@ -23,24 +23,24 @@ public sealed class RingTests : IDisposable
     [Fact]
     public void Places_are_given_in_order_and_a_request_above_the_bound_is_alone()
     {
-        var places = new DevicePlaces(requestsMax: 2, bytesMax: 100);
-        Task[] asked = [.. new long[] { 10, 500, 10, 10, 10 }.Select(places.TakeAsync)];
+        var places = new InFlightLimiter(requestsMax: 2, bytesMax: 100);
+        Task[] asked = [.. new long[] { 10, 500, 10, 10, 10 }.Select(places.AcquireAsync)];
         string Given() => string.Concat(asked.Select(place => place.IsCompleted ? 'x' : '-'));
         Assert.Equal("x----", Given());
-        places.GiveBack(10);
+        places.Release(10);
         Assert.Equal("xx---", Given());
-        places.GiveBack(500);
+        places.Release(500);
         Assert.Equal("xxxx-", Given());
     }
 
     [Fact]
     public async Task R8_a_write_that_waits_for_its_place_is_counted_and_outlives_connection_and_device()
     {
-        var (device, places, ended) = (DirectBlockDevice.Open(file.Path), new DevicePlaces(1, 4096), new TaskCompletionSource());
+        var (device, places, ended) = (DirectBlockDevice.Open(file.Path), new InFlightLimiter(1, 4096), new TaskCompletionSource());
         using var next = DirectBlockDevice.Open(file.Path);
         var lane = device.OpenLane("data");
-        lane.RingPlaces = places;
-        await places.TakeAsync(512);
+        lane.RingLimiter = places;
+        await places.AcquireAsync(512);
         Assert.True(device.TryLockRange(0, 512));
         var ring = Ring.Start(ended.SetResult);
         var writing = await BeginAsync(ring, () => lane.WriteAsync(512, Enumerable.Repeat((byte)7, 512).ToArray()));
@@ -50,11 +50,11 @@ public sealed class RingTests : IDisposable
         Assert.False(returned.IsCompleted);
         Assert.False(next.TryLockRange(0, 512));
 
-        places.GiveBack(512);
+        places.Release(512);
         await Task.WhenAll(writing, returned, ended.Task).WaitAsync(Patience);
         Assert.Equal(7, File.ReadAllBytes(file.Path)[1023]);
         await AsyncWait.UntilAsync(() => next.TryLockRange(0, 512));
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await ring.TurnAsync());
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await ring.YieldAsync());
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class RingTests : IDisposable
     {
         using var device = DirectBlockDevice.Open(file.Path);
         var lane = device.OpenLane("data");
-        lane.RingPlaces = new DevicePlaces(1, 4096);
+        lane.RingLimiter = new InFlightLimiter(1, 4096);
         File.WriteAllBytes(file.Path, new byte[4096]);
         var ring = Ring.Start(() => { });
         var (cut, flush) = (await BeginAsync(ring, () => lane.ReadAsync(0, new byte[8192])), await BeginAsync(ring, lane.FlushAsync));

@@ -9,10 +9,10 @@ internal abstract record MapPlan
     public sealed record Keep : MapPlan;
 
     /// <summary>The map does not exist, and must be created.</summary>
-    public sealed record Make : MapPlan;
+    public sealed record Create : MapPlan;
 
     /// <summary>The table must be loaded and resumed: the map is stale, too short, or was left incomplete by a crash.</summary>
-    public sealed record Mend : MapPlan;
+    public sealed record Reload : MapPlan;
 
     /// <summary>The map has another name, or is open with conflicting extents or access mode.</summary>
     public sealed record Refuse(string Why) : MapPlan;
@@ -21,7 +21,7 @@ internal abstract record MapPlan
     {
         if (present is null)
         {
-            return new Make();
+            return new Create();
         }
         if (present.Name != name)
         {
@@ -30,7 +30,7 @@ internal abstract record MapPlan
         if (!present.HasLive)
         {
             // A crash occurred between the creation and the first resume, so no I/O can have passed through the map.
-            return new Mend();
+            return new Reload();
         }
         var isOpen = present.OpenCount > 0;
         if (isOpen && !MapTable.IsPrefix(present.Live, wanted))
@@ -44,6 +44,6 @@ internal abstract record MapPlan
             return new Refuse($"it is open {(present.ReadOnly ? "read-only" : "for writing")}: stop the program that uses it first");
         }
         var isSettled = !present.IsSuspended && !present.HasInactive;
-        return isSettled && present.ReadOnly == readOnly && MapTable.IsSame(present.Live, wanted) ? new Keep() : new Mend();
+        return isSettled && present.ReadOnly == readOnly && MapTable.IsSame(present.Live, wanted) ? new Keep() : new Reload();
     }
 }

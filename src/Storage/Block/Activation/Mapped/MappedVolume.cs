@@ -10,7 +10,7 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped;
 sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string path, SegmentTable table, long maximumBytes, bool readOnly, TimeProvider clock)
     : IMappedVolume
 {
-    static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     readonly SemaphoreSlim changing = new(1);
     volatile SegmentTable table = table;
@@ -39,22 +39,22 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public bool OutlivesNode => true;
 
-    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => UsersAsync(mapper, identity.Uuid, patience, clock);
+    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => UsersAsync(mapper, identity.Uuid, timeout, clock);
 
     /// <summary>
     /// Waits for a map to be closed. The kernel reports only an open count, so any remaining users are described as "a program".
     /// </summary>
     /// <remarks>udev opens a map for a moment whenever a program that wrote to it closes it.</remarks>
-    public static async Task<IReadOnlyList<string>> UsersAsync(IDeviceMapper mapper, string uuid, TimeSpan patience, TimeProvider clock)
+    public static async Task<IReadOnlyList<string>> UsersAsync(IDeviceMapper mapper, string uuid, TimeSpan timeout, TimeProvider clock)
     {
         var began = clock.GetTimestamp();
         while (await Task.Run(() => mapper.Find(uuid) is { OpenCount: > 0 }))
         {
-            if (clock.GetElapsedTime(began) >= patience)
+            if (clock.GetElapsedTime(began) >= timeout)
             {
                 return ["a program"];
             }
-            await Pause.ForAsync(LookAgain, clock, CancellationToken.None);
+            await Pause.ForAsync(PollInterval, clock, CancellationToken.None);
         }
         return [];
     }
@@ -106,14 +106,14 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         return true;
     }
 
-    public async Task TurnAsync(bool toReadOnly, long toBytes)
+    public async Task SetAccessAsync(bool toReadOnly, long toBytes)
     {
         await changing.WaitAsync();
         try
         {
             if (!closed)
             {
-                await Task.Run(() => Turn(mapper, identity.Uuid, toReadOnly));
+                await Task.Run(() => SetAccess(mapper, identity.Uuid, toReadOnly));
             }
             (readOnly, maximumBytes) = (toReadOnly, toBytes);
         }
@@ -126,7 +126,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
     public Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads) => Task.FromResult(false);
 
     /// <summary>Reloads the same table with another access mode. Returns once all writes through the old table have completed.</summary>
-    public static void Turn(IDeviceMapper mapper, string uuid, bool readOnly)
+    public static void SetAccess(IDeviceMapper mapper, string uuid, bool readOnly)
     {
         if (mapper.Find(uuid) is { HasLive: true } map && map.ReadOnly != readOnly)
         {
@@ -225,7 +225,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         {
             case MapPlan.Refuse refuse:
                 return Refused(GrowRefusal.NotAPrefix, refuse.Why);
-            case MapPlan.Mend:
+            case MapPlan.Reload:
                 mapper.Load(identity.Uuid, wanted, readOnly);
                 mapper.Resume(identity.Uuid);
                 break;

@@ -35,25 +35,25 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     /// The volume gets a guest's map even at its full size, because the guest's configuration refers to that path.
     /// </param>
     /// <param name="writtenBytes">Finds the end of the data in use. Called only while no program has the volume open.</param>
-    /// <param name="mayTurn">The volume may become writable while its guest runs, through a merge or a migration.</param>
+    /// <param name="mayBecomeWritable">The volume may become writable while its guest runs, through a merge or a migration.</param>
     public Task<IMappedVolume> OpenAsync(
         VolumeGroup group, LogicalVolume volume, SegmentTable table, long maximumBytes, bool readOnly, bool isThin, TailOptions tail, Func<ValueTask<long>> writtenBytes,
-        bool mayTurn = false) => Task.Run(async () =>
+        bool mayBecomeWritable = false) => Task.Run(async () =>
     {
         var identity = MapIdentity.Of(group, volume);
         try
         {
             // A tail stack that is not open is removed, and recreated below if needed.
             var isOpen = !TailRemoval.TryRemove(mapper, identity);
-            mayTurn |= isOpen && TailStack.WasStandby(mapper, identity);
+            mayBecomeWritable |= isOpen && TailStack.WasStandby(mapper, identity);
             // Add no tail stack if a program has the volume's own map open, because it keeps using that map.
             bool CanAddTail() => isThin && mapper.Find(identity.Uuid) is not { OpenCount: > 0 };
-            var expectsWrites = !readOnly || mayTurn;
+            var expectsWrites = !readOnly || mayBecomeWritable;
             var holds = HoldsNew && mapsNew && expectsWrites && (isOpen || CanAddTail());
-            if (mayTurn && !readOnly)
+            if (mayBecomeWritable && !readOnly)
             {
                 // A previous node process may have exited after making the activation map entry writable, but before the kernel's map.
-                MappedVolume.Turn(mapper, identity.Uuid, readOnly: false);
+                MappedVolume.SetAccess(mapper, identity.Uuid, readOnly: false);
             }
             var own = Open(identity, table, maximumBytes, readOnly);
             if (!isOpen && !holds)
@@ -65,12 +65,12 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
                     mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null, tail.NominalBytes)
                     ?? throw Refusal.Conflict($"cannot activate volume {volume.Name}: it is held by device-mapper maps that this node did "
                         + "not create. Stop the program that uses them, then remove them with 'dmsetup remove'.")
-                : TailStack.Make(
+                : TailStack.Create(
                     mapper, identity, table.AllocatedBytes,
                     table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes,
                     maximumBytes, group.ExtentSizeBytes, readOnly, tail.NominalBytes);
             var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it immediately");
-            return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.MakeNode(guest), tail, clock);
+            return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.EnsureNode(guest), tail, clock);
         }
         catch (IOException failed)
         {
@@ -92,7 +92,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         {
             throw Refusal.Conflict($"cannot activate volume {identity.Volume}: {refuse.Why}.");
         }
-        if (plan is MapPlan.Make)
+        if (plan is MapPlan.Create)
         {
             mapper.Create(identity.Name, identity.Uuid);
         }
@@ -101,7 +101,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             mapper.Load(identity.Uuid, wanted, readOnly);
             mapper.Resume(identity.Uuid);
         }
-        var path = mapper.MakeNodes(mapper.Find(identity.Uuid) ?? throw new IOException("another program removed it immediately"),
+        var path = mapper.EnsureNodes(mapper.Find(identity.Uuid) ?? throw new IOException("another program removed it immediately"),
             identity.Group, identity.Volume);
         return new MappedVolume(mapper, identity, path, table, maximumBytes, readOnly, clock);
     }

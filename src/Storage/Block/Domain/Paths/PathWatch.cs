@@ -24,7 +24,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         {
             try
             {
-                await LookAsync(stop);
+                await PollAsync(stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
@@ -34,7 +34,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         }
     }
 
-    public async Task LookAsync(CancellationToken stop)
+    public async Task PollAsync(CancellationToken stop)
     {
         var seen = new List<WatchedDevice>();
         foreach (var device in devices())
@@ -46,7 +46,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         }
         foreach (var now in seen)
         {
-            Tell(Current.FirstOrDefault(one => one.Device == now.Device), now);
+            LogChanges(Current.FirstOrDefault(one => one.Device == now.Device), now);
         }
         Current = seen;
     }
@@ -68,14 +68,14 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         return limit;
     }
 
-    void Tell(WatchedDevice? before, WatchedDevice now)
+    void LogChanges(WatchedDevice? before, WatchedDevice now)
     {
         foreach (var path in now.Map.Paths)
         {
             var was = before?.Map.Paths.FirstOrDefault(one => one.Number == path.Number);
             if (path.IsUsable != (was?.IsUsable ?? true))
             {
-                log.Tell(path.IsUsable ? LogLevel.Information : LogLevel.Warning, $"{now.Device}: path {path.Name} {(path.IsUsable ? "is back" : "failed")}, {now.Map.Usable} of {now.Map.Paths.Count} usable");
+                log.Write(path.IsUsable ? LogLevel.Information : LogLevel.Warning, $"{now.Device}: path {path.Name} {(path.IsUsable ? "is back" : "failed")}, {now.Map.Usable} of {now.Map.Paths.Count} usable");
             }
         }
         if (QueueAdvice.For(now.Map.Name, now.Limit, timing) is { } advice && (before is null || before.Limit != now.Limit))

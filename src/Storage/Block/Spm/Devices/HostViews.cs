@@ -39,14 +39,14 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         {
             if (!await new MemberRecordStore(domain).IsConfirmedDeadAsync(holder) && !IsFenced(holder))
             {
-                holders.Add((holder.HostId, holder.IsBelieved ? holder.Lease!.OwnerGeneration : 1));
+                holders.Add((holder.HostId, holder.IsReadable ? holder.Lease!.OwnerGeneration : 1));
             }
         }
         return await AskAsync(holders, new(), what);
     }
 
     bool IsFenced(HostHolder holder) =>
-        holder.IsBelieved && FencedBoot.Covers(domain.Latest.Tags, membership.RecordOf(holder.HostId, holder.Lease!.OwnerGeneration));
+        holder.IsReadable && FencedBoot.Covers(domain.Latest.Tags, membership.RecordOf(holder.HostId, holder.Lease!.OwnerGeneration));
 
     Task<DeviceView[]> AskAsync(IEnumerable<(int Id, ulong Generation)> hosts, DeviceViewRequest request, string what) => Task.WhenAll(
         hosts.Where(host => ask is not null || host.Id != maps.HostId).Select(host => AskAsync(host.Id, host.Generation, request, what)));
@@ -54,7 +54,7 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
     async Task<DeviceView> AskAsync(int host, ulong generation, DeviceViewRequest request, string what)
     {
         var record = SpmLayout.IsHost(host) ? await membership.ReadRecordAsync(host) : null;
-        var (name, why) = (KnownHost.Call(host, record?.Name), ask is null ? "this command runs without a node" : "it has no node");
+        var (name, why) = (KnownHost.Label(host, record?.Name), ask is null ? "this command runs without a node" : "it has no node");
         try
         {
             if (ask is not null && record is { Url: [_, ..] url })

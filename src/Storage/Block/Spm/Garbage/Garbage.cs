@@ -18,7 +18,7 @@ abstract record Garbage(string Kind, string Place, string Reason)
     }
 
     /// <summary>Leftover descriptions and leases in slots that no LV uses and no activation map lists.</summary>
-    public sealed record Slots(ImmutableArray<int> Numbers, string Reason) : Garbage("slots", SlotRanges.Say(Numbers), Reason)
+    public sealed record Slots(ImmutableArray<int> Numbers, string Reason) : Garbage("slots", SlotRanges.Format(Numbers), Reason)
     {
         public override string Action => "description and free lease cleared";
     }

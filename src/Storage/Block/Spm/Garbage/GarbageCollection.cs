@@ -57,7 +57,7 @@ sealed class GarbageCollection(
         {
             item = item with { Outcome = $"left: {later.Message}" };
         }
-        log.Tell(item.Collected ? LogLevel.Information : LogLevel.Warning, $"garbage: {item.Kind}, {item.Place}: {item.Reason}: {item.Outcome}");
+        log.Write(item.Collected ? LogLevel.Information : LogLevel.Warning, $"garbage: {item.Kind}, {item.Place}: {item.Reason}: {item.Outcome}");
         return item;
     }
 
@@ -111,7 +111,7 @@ sealed class GarbageCollection(
                 return "a host uses it now";
             }
             var place = SlotGeometry.LeaseOffsetBytes(slot);
-            if ((await LeaseLook.AtAsync(term.Domain, term.Domain.Leases, place)).Fact == LeaseFact.Held)
+            if ((await LeaseProbe.AtAsync(term.Domain, term.Domain.Leases, place)).Fact == LeaseFact.Held)
             {
                 return "its lease is held now";
             }
@@ -156,7 +156,7 @@ sealed class GarbageCollection(
             map = await StoredActivations.ReadAsync(term.Domain, host);
             foreach (var (part, at) in map.Parts.Select((part, at) => (part, at)).Where(p => p.part.Sector is not { IsIdle: true }).ToList())
             {
-                if (part.Sector is null || part.Sector.Owner.MachineId != self.MachineId || !await membership.IsStillAsync(view))
+                if (part.Sector is null || part.Sector.Owner.MachineId != self.MachineId || !await membership.IsUnchangedAsync(view))
                 {
                     return "left: that host id was acquired again";
                 }

@@ -17,7 +17,7 @@ sealed record GarbageFacts(
     ImmutableArray<VolumeInfo> Volumes, IReadOnlySet<Guid> Open, ActivationTable Maps, ImmutableArray<SlotFact> FreeSlots,
     XleasesError IndexError, ImmutableArray<IndexFact> Index)
 {
-    const int AtOnce = 8;
+    const int ConcurrentReads = 8;
 
     /// <summary>Reads everything from the LUN, for callers other than the SPM.</summary>
     public static Task<GarbageFacts> ReadAsync(PoolDomain domain) => ReadAsync(
@@ -25,13 +25,13 @@ sealed record GarbageFacts(
         async view => (await domain.Journal.ReadAsync(view.Group)).State().Open.Select(operation => operation.Volume));
 
     /// <param name="openNow">Returns the volumes that currently have an open operation.</param>
-    public static async Task<GarbageFacts> ReadAsync(PoolDomain domain, Func<Task<DomainView>> look, Func<DomainView, Task<IEnumerable<Guid>>> openNow)
+    public static async Task<GarbageFacts> ReadAsync(PoolDomain domain, Func<Task<DomainView>> readView, Func<DomainView, Task<IEnumerable<Guid>>> openNow)
     {
         // Read the metadata before and after the journal. A volume is abandoned only if it is unfinished in both reads and has no open
         // operation in between.
-        var before = await look();
+        var before = await readView();
         var open = (await openNow(before)).ToHashSet();
-        var after = await look();
+        var after = await readView();
         open.UnionWith(after.Volumes.Select(volume => volume.Uuid).Except(before.Volumes.Where(IsUnfinished).Select(volume => volume.Uuid)));
         return await ReadAsync(domain, after, open);
     }
@@ -47,12 +47,12 @@ sealed record GarbageFacts(
         var capacity = XleasesLayout.Capacity(domain.ExternalLeases.SizeBytes);
         return new GarbageFacts(
             view.Volumes, open, await ActivationMaps.ReadAllAsync(domain),
-            await EachAsync(free, async slot => new SlotFact(slot, HasText(texts[slot]), (await LeaseLook.AtAsync(domain, domain.Leases, SlotGeometry.LeaseOffsetBytes(slot))).Fact)),
+            await EachAsync(free, async slot => new SlotFact(slot, HasText(texts[slot]), (await LeaseProbe.AtAsync(domain, domain.Leases, SlotGeometry.LeaseOffsetBytes(slot))).Fact)),
             index.Error,
             await EachAsync([.. Enumerable.Range(0, capacity)], async number =>
             {
                 var (error, record) = index[number];
-                var (lease, name) = await LeaseLook.AtAsync(domain, domain.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number));
+                var (lease, name) = await LeaseProbe.AtAsync(domain, domain.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number));
                 return new IndexFact(number, error, record, lease, name);
             }));
     }
@@ -64,7 +64,7 @@ sealed record GarbageFacts(
     {
         var results = new TOut[all.Count];
         var next = -1;
-        await Task.WhenAll(Enumerable.Range(0, AtOnce).Select(async _ =>
+        await Task.WhenAll(Enumerable.Range(0, ConcurrentReads).Select(async _ =>
         {
             while (Interlocked.Increment(ref next) is var at && at < all.Count)
             {

@@ -56,7 +56,7 @@ static class GarbageSurvey
         }
         // R11: even a dead host's map entry keeps the volume.
         return volume.Tags.Slot is { } slot && facts.Maps.UsersOf(slot) is { Count: > 0 } users
-            ? Left($"{Say(users)}: see 'spm host list'")
+            ? Left($"{DescribeUsers(users)}: see 'spm host list'")
             : new Garbage.Leftover(volume, $"{what}, no operation on it is open, and no host uses it");
     }
 
@@ -79,7 +79,7 @@ static class GarbageSurvey
             else if (users.Any(user => user.Use != SlotUse.Unreadable && !OfflineHostIds.IsOffline(user.Host, null)))
             {
                 // R11: a host may still be writing to a volume that is missing from the metadata.
-                yield return new Garbage.Reported("slots", $"slot {slot.Slot}", $"no volume uses it, but {Say(users)}");
+                yield return new Garbage.Reported("slots", $"slot {slot.Slot}", $"no volume uses it, but {DescribeUsers(users)}");
             }
         }
         if (clear.Count > 0)
@@ -101,7 +101,7 @@ static class GarbageSurvey
         }
         foreach (var at in facts.Index)
         {
-            if (at.Record is { IsFree: false } named && at.Lease == LeaseFact.None && named != XleasesRecord.Keeping(at.Number))
+            if (at.Record is { IsFree: false } named && at.Lease == LeaseFact.None && named != XleasesRecord.Placeholder(at.Number))
             {
                 yield return new Garbage.IndexRecord(at.Number, named.Name, $"it refers to lease '{named.Name}', which does not exist");
             }
@@ -129,13 +129,13 @@ static class GarbageSurvey
             else if (!map.IsIdle && OfflineHostIds.IsOffline(host, null))
             {
                 yield return new Garbage.OfflineEntries(host,
-                    $"a command run with --lun is using {SlotRanges.Say(map.Active().Select(entry => entry.Slot))}, or was killed while " +
+                    $"a command run with --lun is using {SlotRanges.Format(map.Active().Select(entry => entry.Slot))}, or was killed while " +
                     "using it");
             }
         }
     }
 
-    static string Say(IReadOnlyList<SlotUser> users) => string.Join(", ", users.Select(user => user.Use switch
+    static string DescribeUsers(IReadOnlyList<SlotUser> users) => string.Join(", ", users.Select(user => user.Use switch
     {
         SlotUse.Unreadable => $"the activation map of host id {user.Host} is damaged",
         SlotUse.Working => $"host id {user.Host} is operating on it",

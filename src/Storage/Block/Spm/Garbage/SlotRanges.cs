@@ -3,7 +3,7 @@ namespace OvirtSpm.Storage.Block.Spm.Garbage;
 /// <summary>Formats slot numbers as ranges: <c>slots 3–5, 9</c>.</summary>
 static class SlotRanges
 {
-    public static string Say(IEnumerable<int> slots)
+    public static string Format(IEnumerable<int> slots)
     {
         var runs = new List<(int First, int Last)>();
         foreach (var slot in slots.Order())

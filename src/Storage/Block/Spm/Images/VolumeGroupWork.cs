@@ -93,7 +93,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
     }
 
     /// <summary>Sets the parent in the slot first, because the slot takes precedence over the tag.</summary>
-    public override async Task<VolumeInfo> NameParentAsync(VolumeInfo volume, Guid parent)
+    public override async Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent)
     {
         volume = await WriteSlotAsync(volume, slot => slot with { Parent = parent });
         await TagAsync(volume, volume.Tags with { Parent = parent }, "name the parent");

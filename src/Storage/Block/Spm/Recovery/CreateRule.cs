@@ -27,7 +27,7 @@ sealed class CreateRule(SpmTerm term, VolumeRemoval removal, Func<Task> tidy) : 
             return OperationOutcome.Undone;
         }
         var outcome = volume is null ? OperationOutcome.Undone : OperationOutcome.Done;
-        term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+        term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         return outcome;
     }
 }

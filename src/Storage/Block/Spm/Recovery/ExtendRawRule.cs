@@ -37,7 +37,7 @@ sealed class ExtendRawRule(SpmTerm term, ActivationMaps maps, VolumeExtension ex
 
     OperationOutcome End(JournalRecord.Begun operation, OperationOutcome outcome)
     {
-        term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+        term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         return outcome;
     }
 }

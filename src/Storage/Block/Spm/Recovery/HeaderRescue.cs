@@ -23,7 +23,7 @@ static class HeaderRescue
         {
             var (version, commit) = (new MetadataVersion(block.Position.Epoch, block.Commit!.Value.Seqno), block.Commit.Value);
             var text = new NamedText(version, commit.SizeBytes, commit.Checksum, [commit.FirstPlace, commit.SecondPlace]);
-            switch (await LostHeaders.NameAsync([domain.Lun.Metadata], read, text, domain.Group.Uuid, fence))
+            switch (await LostHeaders.RestoreAsync([domain.Lun.Metadata], read, text, domain.Group.Uuid, fence))
             {
                 case null:
                     return $"the metadata headers pointed to {read.Group?.Version.ToString() ?? "no metadata"}, but the journal records " +

@@ -40,7 +40,7 @@ sealed class RemoveRule(SpmTerm term, VolumeRemoval removal, OperationKind kind 
             return ended;
         }
         var outcome = volume is null ? OperationOutcome.Done : OperationOutcome.Undone;
-        term.Journal.Later(new JournalRecord.Ended(operation.Operation, outcome));
+        term.Journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
         return outcome;
     }
 }

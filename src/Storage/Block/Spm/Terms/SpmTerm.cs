@@ -43,7 +43,7 @@ sealed class SpmTerm : ITerm
     public void StopAccepting() => Worker.StopAccepting();
 
     /// <summary>Takes over the pool: reads every metadata copy, commits under the new epoch, and then loads the slots.</summary>
-    /// <param name="terms">As in <see cref="TermPlan.MakeAsync"/>.</param>
+    /// <param name="terms">As in <see cref="TermPlan.CreateAsync"/>.</param>
     public static async Task<TermStart> BeginAsync(
         PoolDomain domain, PoolFence fence, TimeProvider clock, string host, PoolCounters counters, OpenTerms? terms = null)
     {
@@ -89,7 +89,7 @@ sealed class SpmTerm : ITerm
                     lost = Lost(before, found, headersLost: false);
                 }
                 above = before.HighestEpoch;
-                plan = await TermPlan.MakeAsync(found, fence, terms, new SparedPlaces(before.Log?.Header.Sequence ?? 0, store.Texts));
+                plan = await TermPlan.CreateAsync(found, fence, terms, new SparedPlaces(before.Log?.Header.Sequence ?? 0, store.Texts));
                 before = before with { SparedSequence = plan.Tags.Spared?.JournalSequence };
                 journal = new OperationJournal(place, fence.Epoch, lost.Count > 0 ? before with { LastHappened = true } : before);
                 if (lost.Count > 0)

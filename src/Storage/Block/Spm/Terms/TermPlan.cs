@@ -7,7 +7,7 @@ namespace OvirtSpm.Storage.Block.Spm.Terms;
 /// <param name="WasFalselySuspected">The last deposed SPM turned out to be alive.</param>
 sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
 {
-    static readonly TimeSpan InterimLook = TimeSpan.FromMilliseconds(500), PolicyLook = TimeSpan.FromSeconds(2);
+    static readonly TimeSpan InterimPoll = TimeSpan.FromMilliseconds(500), PolicyPoll = TimeSpan.FromSeconds(2);
 
     public bool IsInterim => Tags.Spared is not null;
 
@@ -16,7 +16,7 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
 
     /// <param name="terms">Null for an offline command, which has waited for the end of an open term and opens none.</param>
     /// <param name="here">Where the predecessor is writing, in case no earlier interim SPM has recorded that.</param>
-    public static async Task<TermPlan> MakeAsync(VolumeGroup found, PoolFence fence, OpenTerms? terms, SparedPlaces here)
+    public static async Task<TermPlan> CreateAsync(VolumeGroup found, PoolFence fence, OpenTerms? terms, SparedPlaces here)
     {
         if (terms is null)
         {
@@ -38,7 +38,7 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
     {
         while (true)
         {
-            await Pause.ForAsync(IsInterim ? InterimLook : PolicyLook, clock, ended);
+            await Pause.ForAsync(IsInterim ? InterimPoll : PolicyPoll, clock, ended);
             if (ended.IsCancellationRequested)
             {
                 return null;

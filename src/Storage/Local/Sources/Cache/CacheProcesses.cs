@@ -13,7 +13,7 @@ namespace OvirtSpm.Storage.Local.Sources.Cache;
 /// <param name="sockets">The directory of the sockets, which must not survive a reboot.</param>
 sealed class CacheProcesses(string program, string kept, string sockets) : ITemplateServers
 {
-    public const string UsualKept = "/var/lib/spm/templates", UsualSockets = "/run/spm/templates";
+    public const string DefaultCaches = "/var/lib/spm/templates", DefaultSockets = "/run/spm/templates";
 
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
@@ -23,7 +23,7 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
     /// </summary>
     const string Keeper = "while :; do \"$0\" template serve \"$1\"; code=$?; [ $code -gt 128 ] && [ $code -ne 143 ] || exit $code; sleep 0.2; done";
 
-    static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
+    static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     public string Sockets => sockets;
 
@@ -39,7 +39,7 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
             if (IsHeld(KeeperOf(template.Uuid)))
             {
                 // The process is starting or restarting.
-                await Task.Delay(LookInterval, stop);
+                await Task.Delay(PollInterval, stop);
                 continue;
             }
             Directory.CreateDirectory(kept, OwnersOnly);
@@ -62,13 +62,13 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
     public async Task StopAsync(Guid template)
     {
         var (held, owner) = (KeeperOf(template), CacheServer.OwnerOf(CacheOf(template)));
-        ProcessIdentity? told = null;
+        ProcessIdentity? signaled = null;
         // Signal only while the supervisor or the signaled process is alive, because a pid from an earlier boot may have been reused.
         // Reread the pid each time, in case the process has restarted.
-        while (IsHeld(held) || told?.IsAlive == true)
+        while (IsHeld(held) || signaled?.IsAlive == true)
         {
-            told = File.Exists(owner) && ProcessIdentity.TryParse(await File.ReadAllTextAsync(owner)) is { } process && process.Signal(Native.SIGTERM) ? process : told;
-            await Task.Delay(LookInterval);
+            signaled = File.Exists(owner) && ProcessIdentity.TryParse(await File.ReadAllTextAsync(owner)) is { } process && process.Signal(Native.SIGTERM) ? process : signaled;
+            await Task.Delay(PollInterval);
         }
         if (File.Exists(SocketOf(template)))
         {
@@ -133,8 +133,8 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
             ["setsid", "flock", "-o", "-w", "2", KeeperOf(template), "sh", "-c", Keeper, program, OrderOf(template)],
             why => $"setsid cannot be started ({why}): install util-linux.", "/");
         var complaint = process.StandardError.ReadToEndAsync(stop);
-        return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } said
-            ? said
+        return await process.StandardOutput.ReadLineAsync(stop) is not null ? null : (await complaint).Trim() is { Length: > 0 } output
+            ? output
             : "the process that serves the template exited without any output.";
     }
 }

@@ -7,7 +7,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
     /// <summary>How long a failure to connect is cached, so that each queued guest request does not retry an unreachable server.</summary>
     static readonly TimeSpan OpenInterval = TimeSpan.FromSeconds(1);
 
-    readonly SemaphoreSlim turn = new(1);
+    readonly SemaphoreSlim openGate = new(1);
     Opened? current;
     (long At, Refusal Why)? refused;
 
@@ -15,7 +15,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
     public async Task<T> AskAsync<T>(Func<ITemplatePieces, CancellationToken, Task<T>> ask, CancellationToken stop)
     {
         var opened = await TakeAsync(stop);
-        var isOver = false;
+        var isRetired = false;
         try
         {
             return await ask(opened.Pieces, stop);
@@ -23,36 +23,36 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         catch (Exception failed) when (failed is Refusal or IOException)
         {
             // The connection may be broken. New requests reconnect, while those in flight finish on the old one.
-            isOver = true;
+            isRetired = true;
             throw failed as Refusal ?? Refusal.Unavailable(failed.Message);
         }
         finally
         {
-            await opened.LeaveAsync(isOver);
+            await opened.LeaveAsync(isRetired);
         }
     }
 
     /// <summary>Closes the connection. A later request reopens it.</summary>
     public async ValueTask DisposeAsync()
     {
-        await turn.WaitAsync();
+        await openGate.WaitAsync();
         try
         {
             if (current is { } opened && opened.TryEnter())
             {
-                await opened.LeaveAsync(isOver: true);
+                await opened.LeaveAsync(isRetired: true);
             }
             current = null;
         }
         finally
         {
-            turn.Release();
+            openGate.Release();
         }
     }
 
     async Task<Opened> TakeAsync(CancellationToken stop)
     {
-        await turn.WaitAsync(stop);
+        await openGate.WaitAsync(stop);
         try
         {
             if (current is { } there && there.TryEnter())
@@ -78,7 +78,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         }
         finally
         {
-            turn.Release();
+            openGate.Release();
         }
     }
 
@@ -103,7 +103,7 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
     {
         readonly Lock gate = new();
         int users;
-        bool isOver;
+        bool isRetired;
 
         public ITemplatePieces Pieces => pieces;
 
@@ -112,17 +112,17 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
         {
             lock (gate)
             {
-                users += isOver ? 0 : 1;
-                return !isOver;
+                users += isRetired ? 0 : 1;
+                return !isRetired;
             }
         }
 
-        public async Task LeaveAsync(bool isOver)
+        public async Task LeaveAsync(bool isRetired)
         {
             lock (gate)
             {
-                this.isOver |= isOver;
-                if (--users > 0 || !this.isOver)
+                this.isRetired |= isRetired;
+                if (--users > 0 || !this.isRetired)
                 {
                     return;
                 }

@@ -17,7 +17,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
     readonly Dictionary<int, Fetch> fetches = [];
     TaskCompletionSource quiet = Completed();
     int reading;
-    string? told;
+    string? lastProblem;
 
     public string Name => $"{file.Template}";
 
@@ -126,7 +126,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
                 catch (IOException failed)
                 {
                     // The cached copy is unreadable; fall back to the source.
-                    Tell(failed.Message);
+                    LogOnce(failed.Message);
                     return false;
                 }
             default:
@@ -175,7 +175,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
             // Remove the fetch before reporting its failure, so that a retry starts a new one.
             End(piece);
             // Log a failed cache write, too: the piece is then fetched again for every read.
-            Tell(failed.Message);
+            LogOnce(failed.Message);
             fetch.Failed(failed as Refusal ?? Refusal.Unavailable(failed.Message));
             throw;
         }
@@ -216,9 +216,9 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
     }
 
     /// <summary>Logs a problem unless it repeats the last one, because all of a guest's pending reads fail with the same message.</summary>
-    void Tell(string problem)
+    void LogOnce(string problem)
     {
-        if (Interlocked.Exchange(ref told, problem) != problem)
+        if (Interlocked.Exchange(ref lastProblem, problem) != problem)
         {
             log.LogWarning("template {Template}: {Problem}", file.Template, problem);
         }

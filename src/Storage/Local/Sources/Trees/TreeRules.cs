@@ -12,9 +12,9 @@ sealed class TreeRules(bool allowDevices)
     /// <summary>
     /// A root file system must contain one of these. They are under <c>usr</c> if <c>sbin</c> and <c>bin</c> are symbolic links.
     /// </summary>
-    static readonly string[] beginnings = ["sbin/init", "bin/sh", "usr/bin/sh", "usr/sbin/init"];
+    static readonly string[] entryPoints = ["sbin/init", "bin/sh", "usr/bin/sh", "usr/sbin/init"];
 
-    bool hasBeginning;
+    bool hasEntryPoint;
     string? above;
 
     /// <returns>Why the archive is rejected, as a clause for a message; null if the check passes.</returns>
@@ -46,7 +46,7 @@ sealed class TreeRules(bool allowDevices)
 
     /// <summary>Checks, after the last entry, that the archive is a root file system.</summary>
     /// <inheritdoc cref="WhyNot"/>
-    public string? WhyNoSystem() => hasBeginning ? null
+    public string? WhyNoSystem() => hasEntryPoint ? null
         : "it is not a root file system: it has neither sbin/init nor bin/sh"
             + (above is null ? "" : $", but '{Readable(above)}' in it looks like one: archive it with 'tar -C {Readable(above)} -c .'");
 
@@ -54,8 +54,8 @@ sealed class TreeRules(bool allowDevices)
     {
         if (kind != TarEntryType.Directory)
         {
-            hasBeginning |= beginnings.Contains(string.Join('/', parts));
-            above ??= parts.Count > 1 && beginnings.Contains(string.Join('/', parts.Skip(1))) ? parts[0] : null;
+            hasEntryPoint |= entryPoints.Contains(string.Join('/', parts));
+            above ??= parts.Count > 1 && entryPoints.Contains(string.Join('/', parts.Skip(1))) ? parts[0] : null;
         }
     }
 

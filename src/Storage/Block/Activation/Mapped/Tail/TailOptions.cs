@@ -8,10 +8,10 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 internal sealed record TailOptions(TimeSpan HoldLimit, IGrowthRequests Growth, ExportMetrics? Metrics, ILogger Log)
 {
     /// <summary>The interval between polls for held requests. It usually dominates the time that a write waits.</summary>
-    public TimeSpan Look { get; init; } = TimeSpan.FromMilliseconds(50);
+    public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The delay before an extend request is retried after <see cref="GrowthAnswer.Later"/>.</summary>
-    public TimeSpan AskAgainAfter { get; init; } = TimeSpan.FromMilliseconds(100);
+    public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 
     /// <inheritdoc cref="ActiveVolume.NominalBytes"/>
     public Func<long>? NominalBytes { get; init; }

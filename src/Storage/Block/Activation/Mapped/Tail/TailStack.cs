@@ -47,7 +47,7 @@ internal sealed class TailStack
 
     public bool IsDropped => _chain.IsDropped;
 
-    /// <summary>G4: no write reaches the volume, and only <see cref="Turn"/> changes that.</summary>
+    /// <summary>G4: no write reaches the volume, and only <see cref="SetAccess"/> changes that.</summary>
     public bool IsStandby => _chain is { EndBytes: 0, IsDropped: false };
 
     /// <summary>In standby, reads wait, too.</summary>
@@ -65,7 +65,7 @@ internal sealed class TailStack
 
     /// <summary>Creates the stack above a volume's own map, which no program may have open.</summary>
     /// <param name="writtenBytes">The end of the data in use.</param>
-    public static TailStack Make(
+    public static TailStack Create(
         IDeviceMapper mapper, MapIdentity volume, long allocatedBytes, long writtenBytes, long sizeBytes, long reserveBytes,
         bool readOnly = false, Func<long>? nominalBytes = null)
     {
@@ -188,7 +188,7 @@ internal sealed class TailStack
             Hold(end);
             if (HeldGate(before) is not null)
             {
-                LetPass(before, end, HeldGate(_chain));
+                Release(before, end, HeldGate(_chain));
             }
         }
         catch
@@ -234,13 +234,13 @@ internal sealed class TailStack
         if (HeldGate(_chain) is not null && !IsStandby)
         {
             var end = Math.Min(_allocatedBytes, _sizeBytes);
-            LetPass(_chain, end, null);
+            Release(_chain, end, null);
             _chain = _chain with { EndBytes = end, IsDropped = true };
         }
     }
 
     /// <summary>Changes the access mode or the size. The holds' tables depend on the size, so they are replaced.</summary>
-    public void Turn(bool readOnly, long sizeBytes)
+    public void SetAccess(bool readOnly, long sizeBytes)
     {
         if (IsStandby)
         {
@@ -314,16 +314,16 @@ internal sealed class TailStack
 
     private static void Fail(IDeviceMapper mapper, string hold, long lengthBytes)
     {
-        mapper.Load(hold, TailTable.Nothing(lengthBytes), readOnly: false);
+        mapper.Load(hold, TailTable.Error(lengthBytes), readOnly: false);
         mapper.Resume(hold);
     }
 
-    private void LetPass(TailChain held, long end, string? gate)
+    private void Release(TailChain held, long end, string? gate)
     {
         var hold = HoldOf(held.Links[^1]);
         // R17: held requests proceed only while the guest's map is open, so that those of a dead guest never reach the volume.
         var mayPass = end > held.EndBytes && (_mapper.Find(_guest.Uuid) is { OpenCount: > 0 } || _mapper.InFlight(held.Links[^1].Gate).IsNone);
-        _mapper.Load(hold, mayPass ? TailTable.Passing(_number, held.EndBytes, end, gate, _sizeBytes) : TailTable.Nothing(_sizeBytes - held.EndBytes), readOnly: false);
+        _mapper.Load(hold, mayPass ? TailTable.Passing(_number, held.EndBytes, end, gate, _sizeBytes) : TailTable.Error(_sizeBytes - held.EndBytes), readOnly: false);
         _mapper.Resume(hold);
     }
 
@@ -351,7 +351,7 @@ internal sealed class TailStack
         }
         var (gate, hold) = (TailLayers.GateOf(_volume, number), TailLayers.HoldOf(_volume, number));
         _mapper.Create(hold.Name, hold.Uuid);
-        _mapper.Load(hold.Uuid, TailTable.Nothing(length), readOnly: false);
+        _mapper.Load(hold.Uuid, TailTable.Error(length), readOnly: false);
         _mapper.Resume(hold.Uuid);
         _mapper.Suspend(hold.Uuid);
         _mapper.Create(gate.Name, gate.Uuid);

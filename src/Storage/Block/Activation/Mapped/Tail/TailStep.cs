@@ -34,13 +34,13 @@ internal enum TailStep
 /// <param name="IsDropped">Nothing is held: requests beyond the end fail.</param>
 /// <param name="Reshaping">How long the guest's map has been waiting to switch tables; null if no reshape is running.</param>
 /// <param name="PoolFull">The SPM has reported a full pool since the wait began.</param>
-internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsShaped, bool IsDropped, TimeSpan? Reshaping, bool IsAsking, bool PoolFull)
+internal sealed record TailState(InFlight Waiting, TimeSpan WaitedFor, bool IsShaped, bool IsDropped, TimeSpan? Reshaping, bool IsAsking, bool PoolFull)
 {
     /// <summary>
     /// How long a held request may block a reshape. A write that arrives between the poll and the table switch blocks the switch, and with
     /// it all guest I/O. This is longer than a typical extend, so such a write usually succeeds.
     /// </summary>
-    private static readonly TimeSpan ReshapePatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReshapeTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// G4: QEMU's first request at a switchover (a write on the destination, a read on the source) waits without a limit.
@@ -61,7 +61,7 @@ internal sealed record TailLook(InFlight Waiting, TimeSpan WaitedFor, bool IsSha
             return TailStep.Nothing;
         }
         // C7, R31: bound the time that a request is held, and the time that it blocks other I/O.
-        var isLate = WaitedFor >= holdLimit || Reshaping >= ReshapePatience;
+        var isLate = WaitedFor >= holdLimit || Reshaping >= ReshapeTimeout;
         if (Waiting.Writes == 0)
         {
             // Reads beyond the end never cause an extend.

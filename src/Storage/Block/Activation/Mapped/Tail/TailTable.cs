@@ -45,7 +45,7 @@ internal static class TailTable
     /// <summary>
     /// R14: the table of a suspended hold. With a linear table, every guest flush would hang; an error table receives no flushes.
     /// </summary>
-    public static IReadOnlyList<MapTarget> Nothing(long lengthBytes) => [new MapTarget(0, lengthBytes / SectorBytes, "error", "")];
+    public static IReadOnlyList<MapTarget> Error(long lengthBytes) => [new MapTarget(0, lengthBytes / SectorBytes, "error", "")];
 
     /// <summary>The table of a resumed hold: maps requests to the volume up to the new end, and beyond it to the next gate.</summary>
     /// <param name="gate">Null to fail the requests beyond the new end.</param>

@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 internal sealed class TailedVolume : IMappedVolume
 {
     /// <summary>How long shutdown waits for the guest's I/O in flight. Unresponsive storage must not keep the node from exiting.</summary>
-    private static readonly TimeSpan LeaveLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The interval between checks for a hold that another program has resumed.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
@@ -32,7 +32,7 @@ internal sealed class TailedVolume : IMappedVolume
     private long _heldAgain;
     private InFlight _waiting;
     private volatile bool _closed;
-    private string _said = "";
+    private string _lastWarning = "";
 
     /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="_changing"/>.</summary>
     private volatile Task? _cutting;
@@ -88,10 +88,10 @@ internal sealed class TailedVolume : IMappedVolume
 
     public Task<bool> RelocateAsync(SegmentTable next) => _volume.RelocateAsync(next);
 
-    public async Task TurnAsync(bool readOnly, long maximumBytes)
+    public async Task SetAccessAsync(bool readOnly, long maximumBytes)
     {
-        await _volume.TurnAsync(readOnly, maximumBytes);
-        await BetweenReshapesAsync(() => _stack.Turn(readOnly, maximumBytes));
+        await _volume.SetAccessAsync(readOnly, maximumBytes);
+        await BetweenReshapesAsync(() => _stack.SetAccess(readOnly, maximumBytes));
     }
 
     public async Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads)
@@ -102,7 +102,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     public bool IsAt(string path) => path == SocketPath || path == _volume.SocketPath;
 
-    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan patience) => MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, patience, _clock);
+    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, timeout, _clock);
 
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
@@ -168,7 +168,7 @@ internal sealed class TailedVolume : IMappedVolume
                 {
                     _stack.Reshape();
                 }
-            }).WaitAsync(LeaveLimit, _clock);
+            }).WaitAsync(ShutdownTimeout, _clock);
         }
         catch (Exception failed) when (failed is IOException or TimeoutException)
         {
@@ -178,7 +178,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     private async Task BetweenReshapesAsync(Action change)
     {
-        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.Look, _clock))
+        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.PollInterval, _clock))
         {
             await LockedAsync(() =>
             {
@@ -209,11 +209,11 @@ internal sealed class TailedVolume : IMappedVolume
             {
                 Defects.Note(failed, "polling held writes");
                 // Survive any exception, because this loop is what releases the held requests.
-                Say(failed.Message);
+                WarnOnce(failed.Message);
             }
             try
             {
-                await Task.Delay(_stack.IsReadOnly ? HoldAgainAfter : _options.Look, _clock, _stop.Token);
+                await Task.Delay(_stack.IsReadOnly ? HoldAgainAfter : _options.PollInterval, _clock, _stop.Token);
             }
             catch (OperationCanceledException)
             {
@@ -246,7 +246,7 @@ internal sealed class TailedVolume : IMappedVolume
             if (_stack.SizeBytes < SizeBytes && !_stack.IsStandby && _reshapingSince is null)
             {
                 // R45: the maps of an earlier release end at the nominal size.
-                _stack.Turn(_stack.IsReadOnly, SizeBytes);
+                _stack.SetAccess(_stack.IsReadOnly, SizeBytes);
             }
         }
         else if (_waitingSince is null)
@@ -255,10 +255,10 @@ internal sealed class TailedVolume : IMappedVolume
         }
         // R47: a stray read must not use up the time that a later write may wait.
         _writingSince = _waiting.Writes > 0 ? _writingSince ?? now : null;
-        var look = new TailLook(
+        var state = new TailState(
             _waiting, _clock.GetElapsedTime(_writingSince ?? _waitingSince ?? now, now), _stack.IsShaped, _stack.IsDropped,
             _reshapingSince is { } begun ? _clock.GetElapsedTime(begun, now) : null, _isAsking, _poolFull);
-        switch (_stack.IsStandby ? look.NextInStandby(_options.HoldLimit, _stack.HoldsReads) : look.Next(_options.HoldLimit))
+        switch (_stack.IsStandby ? state.NextInStandby(_options.HoldLimit, _stack.HoldsReads) : state.Next(_options.HoldLimit))
         {
             case TailStep.Ask:
                 _isAsking = true;
@@ -268,8 +268,8 @@ internal sealed class TailedVolume : IMappedVolume
                 Reshape();
                 break;
             case TailStep.Drop:
-                _options.Log.Fail($"volume {_volume.Identity.Volume}: "
-                    + $"{(_poolFull ? "the pool is full" : $"no space was allocated within {look.WaitedFor.TotalSeconds:0.#} s")}; "
+                _options.Log.Error($"volume {_volume.Identity.Volume}: "
+                    + $"{(_poolFull ? "the pool is full" : $"no space was allocated within {state.WaitedFor.TotalSeconds:0.#} s")}; "
                     + "guest writes past the end fail");
                 _stack.Drop();
                 Ended(_poolFull ? "full" : "limit");
@@ -281,7 +281,7 @@ internal sealed class TailedVolume : IMappedVolume
                 break;
             case TailStep.FailReads:
                 _stack.Fail();
-                Say("a program read past the end, where nothing has been written; the read fails");
+                WarnOnce("a program read past the end, where nothing has been written; the read fails");
                 break;
         }
     }
@@ -326,7 +326,7 @@ internal sealed class TailedVolume : IMappedVolume
             catch (IOException failed)
             {
                 // The maps are unchanged, and the next poll retries.
-                Say(failed.Message);
+                WarnOnce(failed.Message);
                 await LockedAsync(() => _reshapingSince = null);
             }
         });
@@ -341,11 +341,11 @@ internal sealed class TailedVolume : IMappedVolume
         _waitingSince = _writingSince = null;
     }
 
-    private void Say(string problem)
+    private void WarnOnce(string problem)
     {
-        if (_said != problem)
+        if (_lastWarning != problem)
         {
-            _options.Log.Warn($"volume {_volume.Identity.Volume}, tail device: {_said = problem}");
+            _options.Log.Warn($"volume {_volume.Identity.Volume}, tail device: {_lastWarning = problem}");
         }
     }
 
@@ -358,7 +358,7 @@ internal sealed class TailedVolume : IMappedVolume
             answer = await _options.Growth.AskAsync(wanted, _stop.Token).WaitAsync(_options.HoldLimit, _clock, _stop.Token);
             if (answer == GrowthAnswer.Later)
             {
-                await Task.Delay(_options.AskAgainAfter, _clock, _stop.Token);
+                await Task.Delay(_options.RetryDelay, _clock, _stop.Token);
             }
         }
         catch (Exception failed)

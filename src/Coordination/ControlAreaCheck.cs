@@ -5,7 +5,7 @@ using LeaseError = OvirtSpm.Leases.OnDisk.RecordError;
 namespace OvirtSpm.Coordination;
 
 /// <summary>Checks a pool's leases and host records, and reports the location of any damage.</summary>
-static class GroundCheck
+static class ControlAreaCheck
 {
     public static async Task HostIdsAsync(ILeaseArea ids, string lockspace, List<Finding> findings)
     {
@@ -43,9 +43,9 @@ static class GroundCheck
         }
     }
 
-    public static async Task RecordsAsync(IControlArea ground, List<Finding> findings)
+    public static async Task RecordsAsync(IControlArea controlArea, List<Finding> findings)
     {
-        foreach (var pair in await new HostRecordStore(ground).ReadAllAsync())
+        foreach (var pair in await new HostRecordStore(controlArea).ReadAllAsync())
         {
             if (pair.Reading(pair.Newest?.Generation ?? 0) is HostRecordReading.Unreadable bad)
             {

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Api.Web;
 
 /// <summary>The data source of the web UI: the pool as seen by the serving node.</summary>
-interface IPoolSight
+interface IWebSource
 {
     Task<IReadOnlyList<HostReply>> HostsAsync();
 
@@ -12,9 +12,9 @@ interface IPoolSight
     Task<IReadOnlyList<PoolEvent>> EventsAsync();
 
     /// <summary>Returns this node's state, without I/O.</summary>
-    HostLook Own();
+    HostReport Own();
 
     /// <summary>Queries another host's state; returns null if this node does not query other hosts.</summary>
     /// <exception cref="Refusal">The host does not respond.</exception>
-    Task<HostLook?> AskAsync(HostReply host);
+    Task<HostReport?> AskAsync(HostReply host);
 }

@@ -12,7 +12,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// </code>
 /// The decisions apply regardless of the generation, which only shows that the node of that generation supports live operations.
 /// </remarks>
-public sealed record VerdictRecord(Guid Pool, int Host, ulong Generation, ulong Sequence, EquatableList<ulong> Operations) : IHostSector
+public sealed record DecisionRecord(Guid Pool, int Host, ulong Generation, ulong Sequence, EquatableList<ulong> Operations) : IHostSector
 {
     public const int MostOperations = (512 - ListOffset) / sizeof(ulong);
 
@@ -37,7 +37,7 @@ public sealed record VerdictRecord(Guid Pool, int Host, ulong Generation, ulong 
     }
 
     /// <param name="record">Null unless the result is None.</param>
-    public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int host, out VerdictRecord? record)
+    public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid pool, int host, out DecisionRecord? record)
     {
         record = null;
         if (SectorSeal.Check(sector, Magic, Version, pool) is not RecordError.None and var error)
@@ -57,7 +57,7 @@ public sealed record VerdictRecord(Guid Pool, int Host, ulong Generation, ulong 
         {
             operations[i] = BinaryPrimitives.ReadUInt64LittleEndian(sector[(ListOffset + i * sizeof(ulong))..]);
         }
-        record = new VerdictRecord(
+        record = new DecisionRecord(
             pool, host, BinaryPrimitives.ReadUInt64LittleEndian(sector[24..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]), [.. operations]);
         return RecordError.None;
     }

@@ -9,10 +9,10 @@ namespace OvirtSpm.Tools.Demo;
 /// Verifies the pool with independent tools after the guests have stopped: first the images and their contents, then the leases while they
 /// are held, and the volume group after the nodes have exited.
 /// </summary>
-sealed class DemoVerdict(
+sealed class DemoVerifier(
     ChildProcesses children, RunDirectory run, ClusterWatch cluster, string lun, IDemoView view, List<string> broken)
 {
-    static readonly TimeSpan NodePatience = TimeSpan.FromSeconds(20);
+    static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(20);
 
     readonly List<VerifiedFact> verified = [];
     readonly List<VerifiedFact> skipped = [];
@@ -20,7 +20,7 @@ sealed class DemoVerdict(
     public async Task<(IReadOnlyList<VerifiedFact> Verified, IReadOnlyList<VerifiedFact> Skipped)> RunAsync(
         IReadOnlyList<DemoGuest> guests, CancellationToken stop)
     {
-        foreach (var fact in (await Task.WhenAll(guests.Select(guest => LookAtGuestAsync(guest, stop)))).SelectMany(facts => facts))
+        foreach (var fact in (await Task.WhenAll(guests.Select(guest => CheckGuestAsync(guest, stop)))).SelectMany(facts => facts))
         {
             Add(fact);
         }
@@ -33,13 +33,13 @@ sealed class DemoVerdict(
         using var device = isDirectory ? null : OpenDevice();
         var lvm = device is null ? null : new Lvm(children, run, device.Path);
         var report = lvm is null ? null : await ReportAsync(lvm, leader.Domain, stop);
-        await LookAtLeasesAsync(isDirectory ? new((Path.Combine(lun, "dom_md/ids"), 0), (Path.Combine(lun, "dom_md/leases"), 0)) : await PlacesAsync(report), leader, members, stop);
+        await CheckLeasesAsync(isDirectory ? new((Path.Combine(lun, "dom_md/ids"), 0), (Path.Combine(lun, "dom_md/leases"), 0)) : await PlacesAsync(report), leader, members, stop);
 
         // Stop the SPM last, or a remaining follower would take over and change the epoch on disk.
         var alive = cluster.Alive.ToList();
         await EndAsync(alive.Where(node => node.HostId != leader.HostId));
         await EndAsync(alive.Where(node => node.HostId == leader.HostId));
-        view.Say("all nodes handed over and exited");
+        view.Report("all nodes handed over and exited");
         if (lvm is not null && report is not null)
         {
             Add(LvmCheck.Group(await lvm.CheckAsync(leader.Domain, stop), leader.Domain));
@@ -51,10 +51,10 @@ sealed class DemoVerdict(
     void Add(VerifiedFact fact)
     {
         (fact.IsMissing ? skipped : verified).Add(fact);
-        view.Say($"{(fact.IsMissing ? "skipped" : fact.Ok ? "ok" : "FAILED")}  {fact.Tool}: {fact.What}");
+        view.Report($"{(fact.IsMissing ? "skipped" : fact.Ok ? "ok" : "FAILED")}  {fact.Tool}: {fact.What}");
     }
 
-    async Task<VerifiedFact[]> LookAtGuestAsync(DemoGuest guest, CancellationToken stop)
+    async Task<VerifiedFact[]> CheckGuestAsync(DemoGuest guest, CancellationToken stop)
     {
         var active = await guest.Host.Api.ActivateAsync(guest.Volume.Volume, readOnly: true).WaitAsync(stop);
         var image = await ImageCheck.RunAsync(children, guest.Name, active.BlockDevice, stop);
@@ -72,13 +72,13 @@ sealed class DemoVerdict(
         return new((lun, ids), (lun, leases));
     }
 
-    async Task LookAtLeasesAsync(LeasePlaces places, StatusReply leader, StatusReply[] members, CancellationToken stop)
+    async Task CheckLeasesAsync(LeasePlaces places, StatusReply leader, StatusReply[] members, CancellationToken stop)
     {
         if (await SanlockCheck.RunAsync(new Sanlock(children), places, leader, members, stop) is not { } facts)
         {
             // Skip instead of failing: the pool does not need sanlock, so it is often not installed.
             skipped.Add(new("sanlock", "it is not installed; install the package sanlock, or set SPM_SANLOCK to the program", false));
-            view.Say("skipped  sanlock: it is not installed");
+            view.Report("skipped  sanlock: it is not installed");
             return;
         }
         foreach (var fact in facts)
@@ -120,7 +120,7 @@ sealed class DemoVerdict(
         {
             skipped.Add(new("vgck", "lvm2 reads only block devices, and a loop device needs root", false));
             skipped.Add(skipped[^1] with { Tool = "lvs" });
-            view.Say($"skipped  vgck, lvs: {refused.Message}; run as root for these");
+            view.Report($"skipped  vgck, lvs: {refused.Message}; run as root for these");
             return null;
         }
     }
@@ -128,9 +128,9 @@ sealed class DemoVerdict(
     Task EndAsync(IEnumerable<NodeProcess> nodes) =>
         Task.WhenAll(nodes.Select(async node =>
         {
-            if (!await node.Process.EndAsync(NodePatience))
+            if (!await node.Process.EndAsync(NodeTimeout))
             {
-                broken.Add($"{node.Name} did not exit within {NodePatience.TotalSeconds:0} s of SIGTERM and was killed.");
+                broken.Add($"{node.Name} did not exit within {NodeTimeout.TotalSeconds:0} s of SIGTERM and was killed.");
             }
             else if (node.Process.ExitCode != 0)
             {

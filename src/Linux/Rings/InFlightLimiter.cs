@@ -4,7 +4,7 @@ namespace OvirtSpm.Linux.Rings;
 /// <remarks>
 /// Requests are admitted in order, so that small ones do not starve a large one. A request above the byte limit runs alone.
 /// </remarks>
-sealed class DevicePlaces(int requestsMax, long bytesMax)
+sealed class InFlightLimiter(int requestsMax, long bytesMax)
 {
     readonly Lock guard = new();
     readonly Queue<(long LengthBytes, TaskCompletionSource Given)> waiting = [];
@@ -14,7 +14,7 @@ sealed class DevicePlaces(int requestsMax, long bytesMax)
     /// <returns>
     /// A task that completes when the request is admitted. After a wait, it completes on the thread that freed the capacity.
     /// </returns>
-    public Task TakeAsync(long lengthBytes)
+    public Task AcquireAsync(long lengthBytes)
     {
         lock (guard)
         {
@@ -28,7 +28,7 @@ sealed class DevicePlaces(int requestsMax, long bytesMax)
         }
     }
 
-    public void GiveBack(long lengthBytes)
+    public void Release(long lengthBytes)
     {
         lock (guard)
         {

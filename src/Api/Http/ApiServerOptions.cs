@@ -12,10 +12,10 @@ namespace OvirtSpm.Api.Http;
 /// <param name="auth">Authenticates remote users; null where they are not served.</param>
 /// <param name="others">Queries other hosts for the web UI. If null, the UI shows only this node's data.</param>
 /// <param name="local">The node's Unix socket, already listening. The caller retains ownership.</param>
-sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
+sealed class ApiServerOptions(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
     IForwarder? forwarder = null, IRemoteAuth? auth = null, Action<string>? audit = null, IOtherHosts? others = null)
 {
-    public ICallers Callers { get; } = callers ?? new Everybody();
+    public ICallers Callers { get; } = callers ?? new AnonymousCallers();
 
     public IReadOnlyCollection<string> Names { get; } = names ?? [];
 
@@ -31,14 +31,14 @@ sealed class ApiDoors(ICallers? callers = null, IReadOnlyCollection<string>? nam
 
     public IForwarder? Forwarder => forwarder;
 
-    public IRemoteAuth? People => auth;
+    public IRemoteAuth? RemoteAuth => auth;
 
     public Action<string>? Audit => audit;
 
     public IOtherHosts? Others => others;
 
-    sealed class Everybody : ICallers
+    sealed class AnonymousCallers : ICallers
     {
-        public ValueTask<Caller?> FindAsync(Socket connection) => new(Caller.Anybody);
+        public ValueTask<Caller?> FindAsync(Socket connection) => new(Caller.Anonymous);
     }
 }

@@ -4,7 +4,7 @@ namespace OvirtSpm.Api.Http;
 
 /// <summary>Supplies a node's data to its web UI.</summary>
 /// <param name="others">Null if other hosts are not queried.</param>
-sealed class NodeSight(INodeService node, IOtherHosts? others) : IPoolSight
+sealed class NodeWebSource(INodeService node, IOtherHosts? others) : IWebSource
 {
     const int LastEvents = 15;
 
@@ -14,21 +14,21 @@ sealed class NodeSight(INodeService node, IOtherHosts? others) : IPoolSight
 
     public Task<IReadOnlyList<PoolEvent>> EventsAsync() => node.AskAsync(new EventsRequest(Limit: LastEvents));
 
-    public HostLook Own()
+    public HostReport Own()
     {
         var status = node.Status();
-        return new HostLook(status, node.Guests(), status.Role == HostLook.Leading ? node.Tasks.List() : null);
+        return new HostReport(status, node.Guests(), status.Role == HostReport.Leading ? node.Tasks.List() : null);
     }
 
-    public async Task<HostLook?> AskAsync(HostReply host)
+    public async Task<HostReport?> AskAsync(HostReply host)
     {
         if (others is null)
         {
             return null;
         }
-        var look = await others.AskAsync(host.Url!);
+        var report = await others.AskAsync(host.Url!);
         // Nodes without --listen all advertise the same address.
-        return look.Status.HostId == host.HostId ? look : throw Refusal.Unavailable(
-            $"at {host.Url}, '{look.Status.Name}' responds instead.");
+        return report.Status.HostId == host.HostId ? report : throw Refusal.Unavailable(
+            $"at {host.Url}, '{report.Status.Name}' responds instead.");
     }
 }

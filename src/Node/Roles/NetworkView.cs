@@ -8,26 +8,26 @@ namespace OvirtSpm.Node.Roles;
 /// <param name="Others">The number of other live hosts that have published a messaging address.</param>
 /// <param name="Reached">How many of them this host reaches, according to its own heartbeats rather than gossip.</param>
 /// <param name="MostReachedElsewhere">The highest count recently published by a host that may become SPM; 0 if there is none.</param>
-sealed record NetworkSight(int Others, int Reached, int MostReachedElsewhere)
+sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
 {
     /// <summary>
     /// How often a host republishes its count while it knows of any unreachable host. A decrease is published immediately.
     /// </summary>
-    public static readonly TimeSpan SaidEvery = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(3);
 
     /// <summary>How often the SPM, and any host that cannot reach another, read the reports.</summary>
     public static readonly TimeSpan ReadEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>Older reports are ignored. The limit covers two publication intervals.</summary>
-    public static readonly TimeSpan BelievedFor = TimeSpan.FromSeconds(7);
+    public static readonly TimeSpan MaxReportAge = TimeSpan.FromSeconds(7);
 
-    public static NetworkSight Of(IReadOnlyCollection<SeenHost> others) => new(
+    public static NetworkView Of(IReadOnlyCollection<SeenHost> others) => new(
         others.Count, others.Count(other => other.IsReached),
-        others.Where(other => other.MayLead && other.SaidAgo < BelievedFor).Select(other => other.Reaches).DefaultIfEmpty().Max());
+        others.Where(other => other.MayLead && other.ReportAge < MaxReportAge).Select(other => other.Reaches).DefaultIfEmpty().Max());
 }
 
 /// <summary>Another live host that has published a messaging address.</summary>
 /// <param name="MayLead">It is not in maintenance.</param>
 /// <param name="Reaches">The number of hosts that it reports reaching.</param>
-/// <param name="SaidAgo">The maximum age of that report, by this host's clock (see <see cref="NetworkReports"/>).</param>
-readonly record struct SeenHost(bool IsReached, bool MayLead, int Reaches, TimeSpan SaidAgo);
+/// <param name="ReportAge">The maximum age of that report, by this host's clock (see <see cref="NetworkReports"/>).</param>
+readonly record struct SeenHost(bool IsReached, bool MayLead, int Reaches, TimeSpan ReportAge);

@@ -5,9 +5,9 @@ namespace OvirtSpm.Storage.Files.Offline;
 /// SPM removes.
 /// </summary>
 /// <param name="what">The start of error messages, such as "cannot adopt the domain".</param>
-sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
+sealed class OfflineStaging(IShare share, PoolFence fence, string what)
 {
-    readonly string folder = DomainFiles.Workshop(fence.Epoch);
+    readonly string folder = DomainFiles.Staging(fence.Epoch);
 
     public string At(string name) => $"{folder}/{name}";
 
@@ -16,11 +16,11 @@ sealed class OfflineWorkshop(IShare share, PoolFence fence, string what)
     /// </summary>
     public async Task OpenAsync()
     {
-        await share.MakeFolderAsync(DomainFiles.Workshops);
-        await share.MakeFolderAsync(folder);
+        await share.CreateFolderAsync(DomainFiles.StagingRoot);
+        await share.CreateFolderAsync(folder);
         foreach (var former in (await FileTerm.FormerAsync(share)).Where(epoch => epoch < fence.Epoch))
         {
-            await share.RemoveAsync(DomainFiles.Workshop(former));
+            await share.RemoveAsync(DomainFiles.Staging(former));
         }
     }
 

@@ -7,16 +7,16 @@ namespace OvirtSpm.Leases.HostId;
 /// sanlock reads all of it every time (1 MiB per host every 2 T). We read up to the highest used host id, at least 128 KiB, and everything
 /// on every eighth renewal. A host that joins with a higher id is noticed a few renewals late, which can only delay declaring it dead.
 /// </remarks>
-internal sealed class LookPlan(LeaseGeometry geometry, int self, int firstTurn)
+internal sealed class ReadPlan(LeaseGeometry geometry, int self, int firstTurn)
 {
     private const int WholeEvery = 8;
     private const int LeastBytes = 128 * 1024;
     private int turn = firstTurn % WholeEvery;
-    private bool lookedAtAll;
+    private bool hasReadAll;
 
     public int NextBytes(HostTable hosts)
     {
-        if (!lookedAtAll || ++turn % WholeEvery == 0)
+        if (!hasReadAll || ++turn % WholeEvery == 0)
         {
             return geometry.AlignBytes;
         }
@@ -26,5 +26,5 @@ internal sealed class LookPlan(LeaseGeometry geometry, int self, int firstTurn)
         return Math.Min(geometry.AlignBytes, (int)System.Numerics.BitOperations.RoundUpToPowerOf2(needed));
     }
 
-    public void Looked(int bytes) => lookedAtAll |= bytes == geometry.AlignBytes;
+    public void RecordRead(int bytes) => hasReadAll |= bytes == geometry.AlignBytes;
 }

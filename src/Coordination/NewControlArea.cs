@@ -5,7 +5,7 @@ namespace OvirtSpm.Coordination;
 
 /// <summary>Formats the leases and records of a new pool.</summary>
 /// <param name="Pool">The pool's UUID, as distinct from the domain's.</param>
-sealed record NewGround(ILeaseArea Ids, ILeaseArea Leases, ILeaseArea ExternalLeases, ILeaseArea Spm, Guid Domain, Guid Pool)
+sealed record NewControlArea(ILeaseArea Ids, ILeaseArea Leases, ILeaseArea ExternalLeases, ILeaseArea Spm, Guid Domain, Guid Pool)
 {
     /// <summary>Formats all areas. The superblock is written last, so its presence proves that the rest is complete.</summary>
     public async Task FormatAsync(int ioTimeoutSeconds, DateTimeOffset now)

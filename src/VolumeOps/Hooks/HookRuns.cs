@@ -1,20 +1,20 @@
 namespace OvirtSpm.VolumeOps.Hooks;
 
 /// <summary>Remembers the hook runs of recent requests, so that a retried request does not run its hooks again.</summary>
-sealed class ToldHooks
+sealed class HookRuns
 {
     const int Remembered = 1024;
 
     readonly Lock gate = new();
-    readonly Dictionary<string, Told> requests = [];
+    readonly Dictionary<string, Entry> requests = [];
     readonly Queue<string> order = [];
 
     /// <param name="request">The request id (R24). A request without one is always treated as new.</param>
-    public Told Of(string? request)
+    public Entry Of(string? request)
     {
         if (request is null)
         {
-            return new Told();
+            return new Entry();
         }
         lock (gate)
         {
@@ -27,12 +27,12 @@ sealed class ToldHooks
             {
                 requests.Remove(order.Dequeue());
             }
-            return requests[request] = new Told();
+            return requests[request] = new Entry();
         }
     }
 
     /// <summary>The hook runs of one request.</summary>
-    internal sealed class Told
+    internal sealed class Entry
     {
         readonly Lock gate = new();
         Task<HookedChange?>? before;
@@ -42,32 +42,32 @@ sealed class ToldHooks
         /// Runs the before hooks once. A veto is remembered, so that a duplicate cannot take effect after the caller saw a refusal; other
         /// failures are retried.
         /// </summary>
-        public Task<HookedChange?> BeforeAsync(Func<Task<HookedChange?>> tell)
+        public Task<HookedChange?> BeforeAsync(Func<Task<HookedChange?>> run)
         {
             lock (gate)
             {
                 return before is null or { IsCanceled: true } || before.Exception?.InnerException is { } failed and not Refusal { Code: RefusalCode.Conflict }
-                    ? before = LaterAsync(tell) : before;
+                    ? before = LaterAsync(run) : before;
             }
         }
 
-        public Task AfterAsync(Func<Task> tell)
+        public Task AfterAsync(Func<Task> run)
         {
             lock (gate)
             {
                 return after ??= LaterAsync(async () =>
                 {
-                    await tell();
+                    await run();
                     return true;
                 });
             }
         }
 
         /// <summary>Yields first, so that the hooks run outside the lock and the next caller finds this task.</summary>
-        static async Task<T> LaterAsync<T>(Func<Task<T>> tell)
+        static async Task<T> LaterAsync<T>(Func<Task<T>> run)
         {
             await Task.Yield();
-            return await tell();
+            return await run();
         }
     }
 }

@@ -18,7 +18,7 @@ public sealed record DeviceStatus(string Name, string NodeName, string IoStatus,
 /// <param name="Nodes">The block nodes, by name.</param>
 /// <param name="HighestBytes">Node name → end of the highest write since the node was opened, failed ones included.</param>
 /// <param name="Below">Node name → name of the node under it. QEMU 7.2 calls this link "parent".</param>
-public sealed record BlockLook(
+public sealed record BlockState(
     string RunStatus, IReadOnlyDictionary<string, NodeDescription> Nodes, IReadOnlyDictionary<string, long> HighestBytes,
     IReadOnlyDictionary<string, string> Below, IReadOnlyList<DeviceStatus> Devices)
 {
@@ -35,7 +35,7 @@ public sealed record BlockLook(
     /// <param name="last">The result of the previous poll; null for the first.</param>
     /// <exception cref="QmpCommandException">QEMU rejected one of the commands.</exception>
     /// <exception cref="QmpSessionException">The session has ended, or a command timed out.</exception>
-    public static async ValueTask<BlockLook> TakeAsync(QmpSession session, BlockLook? last, CancellationToken stop)
+    public static async ValueTask<BlockState> QueryAsync(QmpSession session, BlockState? last, CancellationToken stop)
     {
         Task<JsonElement>[] replies =
         [
@@ -54,7 +54,7 @@ public sealed record BlockLook(
     }
 
     /// <summary>Parses the four replies, ignoring members that are missing or have an unexpected type.</summary>
-    public static BlockLook Read(JsonElement nodes, JsonElement stats, JsonElement devices, JsonElement status)
+    public static BlockState Read(JsonElement nodes, JsonElement stats, JsonElement devices, JsonElement status)
     {
         Dictionary<string, NodeDescription> byName = [];
         foreach (var node in nodes.Items())
@@ -111,7 +111,7 @@ public sealed record BlockLook(
     /// <summary>
     /// Reconstructs the nodes from those of the previous poll that still exist, and from the devices. Thresholds are unknown.
     /// </summary>
-    private BlockLook WithNodesOf(BlockLook? last)
+    private BlockState WithNodesOf(BlockState? last)
     {
         var nodes = (last?.Nodes.Values ?? []).Where(node => HighestBytes.ContainsKey(node.NodeName))
             .ToDictionary(node => node.NodeName, node => node with { WriteThresholdBytes = null });

@@ -9,12 +9,12 @@ namespace OvirtSpm.SpmNode.Composition;
 /// </remarks>
 /// <param name="announce">Called first, once the API is serving.</param>
 /// <param name="node">Runs the node until cancelled, then hands over the SPM role and releases the host id, without a time limit.</param>
-/// <param name="beside">Background loops that must run until the node has stopped.</param>
-/// <param name="patience">How long requests in progress may continue after the node has stopped.</param>
-sealed class NodeLife(
-    Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> beside, TimeSpan patience) : IHostedLifecycleService, IDisposable
+/// <param name="background">Background loops that must run until the node has stopped.</param>
+/// <param name="clientTimeout">How long requests in progress may continue after the node has stopped.</param>
+sealed class NodeLifetime(
+    Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> background, TimeSpan clientTimeout) : IHostedLifecycleService, IDisposable
 {
-    static readonly TimeSpan LookersPatience = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan BackgroundTimeout = TimeSpan.FromSeconds(10);
 
     readonly CancellationTokenSource ending = new(), ended = new(), cut = new();
     Task running = Task.CompletedTask, others = Task.CompletedTask;
@@ -41,7 +41,7 @@ sealed class NodeLife(
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         announce();
-        others = Task.WhenAll(beside.Select(run => run(ended.Token)));
+        others = Task.WhenAll(background.Select(run => run(ended.Token)));
         running = node(ending.Token);
         return Task.CompletedTask;
     }
@@ -50,11 +50,11 @@ sealed class NodeLife(
     {
         ending.Cancel();
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cut.CancelAfter(patience);
+        cut.CancelAfter(clientTimeout);
         // R26: stop the background loops only now, so that a suspend is still delayed during the final handover.
         ended.Cancel();
         // A background loop that is blocked on a hung device must not keep the process from exiting.
-        await Task.WhenAny(others, Task.Delay(LookersPatience, CancellationToken.None));
+        await Task.WhenAny(others, Task.Delay(BackgroundTimeout, CancellationToken.None));
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -1,8 +1,8 @@
 namespace OvirtSpm.Node.Roles;
 
 /// <summary>This host's view of network reachability. It is only advisory; the lease determines the SPM.</summary>
-interface INetworkSight
+interface INetworkView
 {
     /// <summary>Null if unknown, for example while messaging is not running.</summary>
-    NetworkSight? Now { get; }
+    NetworkView? Now { get; }
 }

@@ -12,11 +12,11 @@ enum LeaseFact
 }
 
 /// <summary>Checks whether a lease exists at an offset, and in which state.</summary>
-static class LeaseLook
+static class LeaseProbe
 {
-    public static async Task<(LeaseFact Fact, string Name)> AtAsync(IControlArea ground, ILeaseArea area, long offsetBytes)
+    public static async Task<(LeaseFact Fact, string Name)> AtAsync(IControlArea controlArea, ILeaseArea area, long offsetBytes)
     {
-        var sector = new byte[ground.SectorSize];
+        var sector = new byte[controlArea.SectorSize];
         await area.ReadAsync(offsetBytes, sector);
         return LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader) switch
         {
@@ -27,6 +27,6 @@ static class LeaseLook
         };
 
         // A lease of another lockspace is left over from an earlier domain on this storage.
-        LeaseFact Of(LeaseFact fact) => leader!.Lockspace.Means(LeaseName.Of(ground.Lockspace)) ? fact : LeaseFact.None;
+        LeaseFact Of(LeaseFact fact) => leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace)) ? fact : LeaseFact.None;
     }
 }
