@@ -14,7 +14,7 @@ sealed class GuestService(
     static readonly TimeSpan FirstPollTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A threshold that no write passes.</summary>
-    const long Never = long.MaxValue / 2;
+    public const long Never = long.MaxValue / 2;
 
     /// <summary>libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
     static readonly TimeSpan LibvirtPoll = TimeSpan.FromSeconds(5);
@@ -22,7 +22,7 @@ sealed class GuestService(
     /// <summary>The limit of a file name. Even percent-encoded, such a name fits into an HTTP request line.</summary>
     const int LongestName = 255;
 
-    readonly ConcurrentDictionary<string, Watched> guests = [];
+    readonly ConcurrentDictionary<string, MonitoredGuest> guests = [];
     List<WatchGuestRequest>? kept;
 
     /// <summary>Persists the list of watched guests across node restarts; null if it is not persisted.</summary>
@@ -65,7 +65,7 @@ sealed class GuestService(
     /// <summary>Starts watching a guest. Repeating the request updates its resume behavior.</summary>
     public GuestReply Watch(WatchGuestRequest request)
     {
-        Watched guest;
+        MonitoredGuest guest;
         lock (guests)
         {
             (guest, var begun) = Begin(request);
@@ -116,7 +116,7 @@ sealed class GuestService(
 
     public async Task ForgetAsync(string name)
     {
-        Watched? guest;
+        MonitoredGuest? guest;
         lock (guests)
         {
             // Evaluate both sides: a guest may be in the saved list without having been restored yet.
@@ -189,7 +189,7 @@ sealed class GuestService(
 
     /// <summary>The caller must lock <c>guests</c>, or concurrent requests could start two loops and leak one.</summary>
     /// <returns>The guest, and the normalized request that recreates this watch.</returns>
-    (Watched Guest, WatchGuestRequest Begun) Begin(WatchGuestRequest request)
+    (MonitoredGuest Guest, WatchGuestRequest Begun) Begin(WatchGuestRequest request)
     {
         if (string.IsNullOrWhiteSpace(request.Qmp) || !Path.IsPathRooted(request.Qmp) && MonitorOf(request.Qmp) is null)
         {
@@ -267,7 +267,7 @@ sealed class GuestService(
         }
     }
 
-    Watched Start(string name, string qmp, PausePolicy pauses, bool isBorrowed)
+    MonitoredGuest Start(string name, string qmp, PausePolicy pauses, bool isBorrowed)
     {
         VolumeKey? Find(NodeDescription node) => node.OpenPath is { } path ? volumeOfSocket(path) : null;
         var options = GuestWatchOptions.Default with { Pauses = pauses };
@@ -279,7 +279,7 @@ sealed class GuestService(
                 options with { PollInterval = BorrowedMonitor.PollInterval })
             : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
         watch.Changed += new GuestPauses(name, clock, History).OnChanged;
-        return new Watched(name, qmp, watch, Weigh, GrowsAlone, log);
+        return new MonitoredGuest(name, qmp, watch, Weigh, GrowsAlone, log);
     }
 
     IGuestMonitor? MonitorOf(string address) => LibvirtAddress.DomainOf(address) is { } domain ? Libvirt?.MonitorOf(domain) : null;
@@ -296,105 +296,5 @@ sealed class GuestService(
         var headroom = GrowthPolicy.HeadroomBytes(sustained, SpareBytes());
         var (target, threshold) = policy.Plan(size, nominal ?? maximum, maximum, rate, latency, highest, headroom);
         return new GrowthDecision(target, threshold);
-    }
-
-    sealed class Watched
-    {
-        /// <summary>More than the longest benchmark needs. Older latencies remain only in the histogram.</summary>
-        const int LatenciesKept = 4096;
-
-        const string NoDiskHere =
-            "this node serves none of the disks that it writes to, so none is extended; watch it from the node on its own host";
-
-        readonly CancellationTokenSource stop = new();
-        readonly Dictionary<VolumeKey, (long Extends, List<double> Milliseconds)> history = [];
-        readonly Lock guard = new();
-        readonly Task running;
-        readonly Func<DiskState, GrowthReply?> weigh;
-        readonly Func<Guid, long>? growsAlone;
-        readonly ILogger log;
-        readonly TaskCompletionSource seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        bool wasOnError;
-
-        public Watched(string name, string qmp, GuestWatch watch, Func<DiskState, GrowthReply?> weigh, Func<Guid, long>? growsAlone, ILogger log)
-        {
-            (Name, Qmp, Watch, this.weigh, this.growsAlone, this.log) = (name, qmp, watch, weigh, growsAlone, log);
-            watch.Changed += OnChanged;
-            running = RunAsync().NoteDefects("a guest's watch");
-            async Task RunAsync()
-            {
-                using var scope = new LogScope("guest", name);
-                await watch.RunAsync(stop.Token);
-            }
-        }
-
-        public string Name { get; }
-
-        public string Qmp { get; }
-
-        public GuestWatch Watch { get; }
-
-        /// <summary>Completes when its disks were read for the first time.</summary>
-        public Task Seen => seen.Task;
-
-        public async Task StopAsync()
-        {
-            stop.Cancel();
-            await running;
-            stop.Dispose();
-        }
-
-        public GuestReply Describe()
-        {
-            var state = Watch.State;
-            lock (guard)
-            {
-                return new GuestReply(
-                    Name, Qmp, state.Connected ? state.RunStatus : "not connected",
-                    // While the monitor is connected, a lost disk has been removed from the guest, so omit it.
-                    [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
-                    state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.IsPausedOnError, ResumeBehaviors.Name(state.Policy.Behavior),
-                    state.Policy.Behavior is ResumeBehavior.Kill ? state.Policy.KillAfter.TotalSeconds : null);
-            }
-        }
-
-        public DiskState? Disk(Guid volume) => Watch.State.Disks.FirstOrDefault(disk => disk.Volume.Volume == volume);
-
-        GuestDiskReply Describe(DiskState disk) => new(
-            disk.Volume.Volume.ToString(), disk.PausedForSpace ? "paused" : disk.Failed ? "failed" : disk.Phase.ToString().ToLowerInvariant(),
-            growsAlone?.Invoke(disk.Volume.Volume) ?? disk.AllocatedBytes, disk.HighestWrittenBytes, disk.ThresholdBytes is Never ? null : disk.ThresholdBytes, (int)disk.Extends, disk.LastLatency?.TotalMilliseconds,
-            disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [], weigh(disk));
-
-        /// <summary>Called after every state change. Logs storage errors, and records each extend's latency once.</summary>
-        void OnChanged(GuestState state)
-        {
-            if (state.Connected || state.Detail == GuestWatch.NoGuest)
-            {
-                seen.TrySetResult();
-            }
-            lock (guard)
-            {
-                if (state.IsPausedOnError != wasOnError)
-                {
-                    wasOnError = state.IsPausedOnError;
-                    log.Write(wasOnError ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (wasOnError
-                        ? $"is paused on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
-                        : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}" : state.Detail));
-                }
-                foreach (var disk in state.Disks.Where(disk => disk.LastLatency is not null))
-                {
-                    var seen = history.GetValueOrDefault(disk.Volume, (0, []));
-                    if (disk.Extends > seen.Extends)
-                    {
-                        if (seen.Milliseconds.Count == LatenciesKept)
-                        {
-                            seen.Milliseconds.RemoveAt(0);
-                        }
-                        seen.Milliseconds.Add(disk.LastLatency!.Value.TotalMilliseconds);
-                        history[disk.Volume] = (disk.Extends, seen.Milliseconds);
-                    }
-                }
-            }
-        }
     }
 }

@@ -30,4 +30,27 @@ static class SourceFile
             throw Refusal.Conflict($"{path} cannot be used: {SourceHeader.IncrementAlone}. Nothing was written.");
         }
     }
+
+    /// <summary>Rejects uses of --adopt that are invalid regardless of the file's contents.</summary>
+    public static void CheckOptions(string file, string format, bool isDeclared, bool changesContent, string? domain)
+    {
+        if (!isDeclared)
+        {
+            throw Refusal.Invalid("--adopt needs --format raw or --format qcow2: the format is never probed, because a guest may have "
+                + "written the file's content.");
+        }
+        if (!Path.IsPathRooted(file) || file.Split('/').Contains(".."))
+        {
+            throw Refusal.Invalid($"'{file}' was not adopted: specify the absolute path of the file on the SPM's host, without '..'.");
+        }
+        if (changesContent)
+        {
+            throw Refusal.Invalid("an adopted file becomes a volume unchanged: omit --parent, --from and --preallocate.");
+        }
+        if (domain is { } place && !Directory.Exists(place))
+        {
+            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {file} --format "
+                + $"{(format == "cow" ? "qcow2" : format)}' copies the content.");
+        }
+    }
 }

@@ -222,7 +222,8 @@ static class VolumeVerbs
             var (file, shape) = (parsed.GetValue(adopt), parsed.GetValue(format)!);
             if (file is not null)
             {
-                RefuseAdoption(parsed, file, below ?? source, shape, parsed.GetResult(format) is { Implicit: false });
+                SourceFile.CheckOptions(file, shape, isDeclared: parsed.GetResult(format) is { Implicit: false },
+                    changesContent: (below ?? source) is not null || parsed.GetValue(whole), parsed.GetValue(lun));
             }
             if (parsed.GetValue(size) is null && below is null && source is null && file is null)
             {
@@ -273,29 +274,6 @@ static class VolumeVerbs
     }
 
     static CreateVolumeRequest Numbered(CreateVolumeRequest request, string? name, int? number) => name is null || number is null ? request : request with { Alias = $"{name}{number}" };
-
-    /// <summary>Rejects uses of --adopt that are invalid regardless of the file's contents.</summary>
-    static void RefuseAdoption(ParseResult parsed, string file, string? origin, string format, bool isDeclared)
-    {
-        if (!isDeclared)
-        {
-            throw Refusal.Invalid("--adopt needs --format raw or --format qcow2: the format is never probed, because a guest may have "
-                + "written the file's content.");
-        }
-        if (!Path.IsPathRooted(file) || file.Split('/').Contains(".."))
-        {
-            throw Refusal.Invalid($"'{file}' was not adopted: specify the absolute path of the file on the SPM's host, without '..'.");
-        }
-        if (origin is not null || parsed.GetValue(whole))
-        {
-            throw Refusal.Invalid("an adopted file becomes a volume unchanged: omit --parent, --from and --preallocate.");
-        }
-        if (parsed.GetValue(lun) is { } place && !Directory.Exists(place))
-        {
-            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {file} --format "
-                + $"{(format == "cow" ? "qcow2" : format)}' copies the content.");
-        }
-    }
 
     static Command Extend()
     {
