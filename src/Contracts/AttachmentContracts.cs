@@ -2,11 +2,11 @@ using System.Text.Json.Nodes;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>Makes a disk usable on a host for a manager. Repeating it changes nothing.</summary>
-/// <param name="As">Only <c>image</c>: the manager's QEMU opens the image itself.</param>
+/// <summary>Makes a disk usable on a host for a VM manager, such as Proxmox VE. The request is idempotent.</summary>
+/// <param name="As">The attachment mode. Only <c>image</c> is supported: the manager's QEMU opens the image itself.</param>
 /// <param name="Incoming">The disk's guest is about to migrate here. The disk follows without another request.</param>
 /// <param name="Qmp">
-/// The guest's QMP socket, which the node only borrows; it need not exist yet. Required with <paramref name="Incoming"/>.
+/// The guest's QMP socket, which the node only borrows; it need not exist yet. Required for a writable incoming disk.
 /// </param>
 /// <param name="IdleSeconds">On a LUN, detach the disk once it has been unused for this long. By default it stays attached.</param>
 /// <param name="Pid">With <paramref name="IdleSeconds"/>: a process on that host. The disk counts as used until it exits.</param>

@@ -7,7 +7,9 @@ namespace OvirtSpm.Contracts;
 /// <summary>Logs unexpected exceptions with their stack traces, and turns them into errors for clients.</summary>
 static class Defects
 {
-    /// <summary>A reason instead of a new <see cref="RefusalCode"/>: released clients discard an error with an unknown code.</summary>
+    /// <summary>
+    /// The error reason for a bug. It is not a <see cref="RefusalCode"/>, because released clients discard unknown codes.
+    /// </summary>
     public const string Reason = "DEFECT";
 
     const long RepeatIntervalMilliseconds = 60_000;
@@ -29,7 +31,7 @@ static class Defects
     }
 
     /// <summary>For a handler that catches everything and continues. Logs only defects, and each at most once a minute.</summary>
-    /// <param name="activity">A constant, because it is part of the key by which repeats are recognized.</param>
+    /// <param name="activity">What failed. Pass a constant, because it is part of the key by which repeats are recognized.</param>
     public static void Note(Exception failed, string activity)
     {
         // The libraries' own exception types report bad images and commands that QEMU rejected.

@@ -27,23 +27,23 @@ public sealed record TrimReply(long Bytes, TrimRequest? Next, IReadOnlyList<stri
 public sealed record ResizeDevicesRequest : IVolumeGroupRequest<IReadOnlyList<ResizeDeviceReply>>;
 
 /// <summary>Stop allocating from a LUN, and move the next batch of its extents to the other LUNs.</summary>
-/// <param name="Device">Its path on the SPM's host, its path in <c>DomainReply</c>, or its PV UUID.</param>
+/// <param name="Device">The LUN's path on the SPM's host, its path in <c>DomainReply</c>, or its PV UUID.</param>
 /// <param name="Cancel">Cancel the drain, and make the LUN allocatable again.</param>
 public sealed record DrainDeviceRequest(string Device, bool Cancel = false) : IVolumeGroupRequest<DrainDeviceReply>;
 
-/// <param name="MovedBytes">0 when nothing more can be moved.</param>
+/// <param name="MovedBytes">The bytes moved by this batch; 0 when nothing more can be moved.</param>
 /// <param name="LeftBytes">The space that volumes still occupy on the LUN.</param>
 /// <param name="Blocked">When nothing was moved: the volumes that remain.</param>
 public sealed record DrainDeviceReply(string Path, long MovedBytes, long LeftBytes, IReadOnlyList<BlockedVolume> Blocked);
 
-/// <param name="IsWritten">A host has it active for writing; a snapshot makes it movable.</param>
+/// <param name="IsWritten">A host has the volume active for writing; a snapshot makes it movable.</param>
 public sealed record BlockedVolume(string Volume, string Reason, bool IsWritten = false);
 
 /// <summary>Remove an empty LUN from the domain.</summary>
-/// <param name="Device">As in <c>DrainDeviceRequest</c>.</param>
+/// <param name="Device">The LUN's path on the SPM's host, its path in <c>DomainReply</c>, or its PV UUID.</param>
 public sealed record RemoveDeviceRequest(string Device) : IVolumeGroupRequest<RemoveDeviceReply>;
 
-/// <param name="IsErased">Its LVM label was erased; false if the SPM's host could not write to it.</param>
+/// <param name="IsErased">The LUN's LVM label was erased; false if the SPM's host could not write to the LUN.</param>
 public sealed record RemoveDeviceReply(string Path, string PvUuid, bool IsErased, long TotalBytes, long FreeBytes);
 
 /// <summary>The SPM asks a host to reread the metadata and the sizes of its LUNs, and to report what it sees.</summary>

@@ -4,7 +4,7 @@ namespace OvirtSpm.Contracts;
 
 /// <summary>A disk or a template, with its snapshots. Derived from the volume list, so it works with every node and storage kind.</summary>
 /// <param name="Top">The volume that a guest writes to.</param>
-/// <param name="Snapshots">The newest first. A snapshot that several disks are based on is listed under each of them.</param>
+/// <param name="Snapshots">The snapshots, newest first. One that several disks are based on is listed under each of them.</param>
 public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeReply> Snapshots)
 {
     public string Name => Top.Alias ?? Top.Volume;

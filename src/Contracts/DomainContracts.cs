@@ -25,7 +25,7 @@ public sealed record CheckDomainRequest : IVolumeGroupRequest<CheckReport>
 /// <param name="Devices">The domain's devices, except the first.</param>
 /// <param name="Larger">Devices that have room for more extents than the domain uses.</param>
 /// <param name="DeposedHostId">Set while the SPM is interim: the former SPM, which may still write.</param>
-/// <param name="HasOpenTerm">The last full SPM has agreed to quick takeover.</param>
+/// <param name="HasOpenTerm">The last SPM that was not interim has enabled quick takeover for its term.</param>
 /// <param name="FreeSlots">How many more volumes fit; null where there is no limit.</param>
 public sealed record DomainReply(
     string Domain, string Lun, string VolumeGroupUuid, long LunBytes, long TotalBytes, long FreeBytes, long ExtentSizeBytes, int SectorSize,
@@ -37,7 +37,7 @@ public sealed record DomainReply(
 /// The total size of the device's extents. In the list of enlarged devices, the additional space that a resize would provide.
 /// </param>
 /// <param name="Seen">The responding host can see the device.</param>
-/// <param name="Draining">No space is allocated from it.</param>
+/// <param name="Draining">The device is being drained, so no space is allocated from it.</param>
 public sealed record DomainDeviceReply(
     string Path, long Bytes, bool Seen = true, string? PvUuid = null, long? UsedBytes = null, bool Draining = false);
 
@@ -65,5 +65,5 @@ static class LocalDomain
 }
 
 /// <summary>One of the domains of a host.</summary>
-/// <param name="Home">Its tokens are valid for all domains, and it serves the routes that name no domain.</param>
+/// <param name="Home">True for the home domain, whose tokens are valid for all domains and which serves the routes that name none.</param>
 public sealed record DomainEntry(string Name, bool Home);

@@ -34,9 +34,9 @@ public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = n
 /// <param name="Time">When the event occurred, by the clock of its host.</param>
 /// <param name="Kind">The type of event, such as <c>led</c> or <c>host-lost</c>. Later releases may add types.</param>
 /// <param name="Text">A human-readable message. It may contain names chosen by users, so display it as plain text.</param>
-/// <param name="Host">Name of the host where it happened.</param>
+/// <param name="Host">The name of the host where the event occurred.</param>
 /// <param name="Epoch">The epoch of the SPM that the event refers to.</param>
-/// <param name="Seconds">How long it took or lasted.</param>
+/// <param name="Seconds">The duration of the event, if it has one.</param>
 /// <param name="By">The user who requested the change, if known.</param>
 public sealed record PoolEvent(
     long? Number, DateTimeOffset Time, string Kind, string Text, string? Host = null, int? HostId = null, ulong? Epoch = null,

@@ -11,9 +11,9 @@ public sealed record GarbageRequest(bool Collect) : IPoolRequest<GarbageReply>
 /// <param name="Items">The items, in the order in which they are collected.</param>
 public sealed record GarbageReply(IReadOnlyList<GarbageItem> Items);
 
-/// <param name="Kind"><c>creation</c>, <c>removal</c>, <c>slots</c>, <c>lease</c>, <c>activation</c>; <c>volume</c> is never collected.</param>
+/// <param name="Kind"><c>creation</c>, <c>removal</c>, <c>slots</c>, <c>lease</c>, <c>activation</c>, <c>volume</c> or <c>file</c>.</param>
 /// <param name="Place">The affected volume, slots, record or host id.</param>
-/// <param name="Reason">Why it is listed.</param>
+/// <param name="Reason">Why the item is listed.</param>
 /// <param name="Action">What collecting the item does; null if it is only reported.</param>
 /// <param name="Outcome">The result of collecting the item; null in a dry run, or if it is only reported.</param>
 /// <param name="Collected">The item has been removed.</param>

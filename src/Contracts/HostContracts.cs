@@ -55,7 +55,7 @@ public sealed record ConfirmDeadReply(int HostId, string Name, IReadOnlyList<int
 /// <param name="Force">Fence the host even if it still shows signs of life on the storage or the network.</param>
 public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<FenceHostReply>
 {
-    /// <summary>Its name or host id.</summary>
+    /// <summary>The name or host id of the host to fence.</summary>
     public string Host { get; init; } = "";
 }
 
@@ -64,7 +64,7 @@ public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<
 public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null);
 
 /// <summary>Remove a host that is stopped or dead from the pool, so that its name and host id can be used again.</summary>
-/// <param name="Host">Its name or host id.</param>
+/// <param name="Host">The name or host id of the host to remove.</param>
 public sealed record ForgetHostRequest(string Host) : IPoolRequest<ForgetHostReply>;
 
 /// <param name="Name">Null if the host id had no record, e.g. because it was already forgotten.</param>

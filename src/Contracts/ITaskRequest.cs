@@ -14,7 +14,7 @@ interface ITaskRequest : IPoolRequest
     /// <summary>The request copies, wipes or merges data, so it runs as a task even if the caller waits for the reply.</summary>
     bool IsLong { get; }
 
-    /// <summary>Why it cannot be cancelled; null when it can.</summary>
+    /// <summary>Why the task cannot be cancelled; null if it can.</summary>
     string? WhyNotCancelled { get; }
 
     ITaskRequest WithId(string id);

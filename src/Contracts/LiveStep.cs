@@ -29,7 +29,7 @@ public abstract record LiveStep : IPoolRequest<LiveStepReply>
     /// </summary>
     public sealed record Scratch(IReadOnlyList<NewLayer> Layers) : LiveStep;
 
-    /// <param name="Parent">The snapshot or template below it, which a <see cref="ReplicaRequest"/> has copied.</param>
+    /// <param name="Parent">The snapshot or template below the volume, which a <see cref="ReplicaRequest"/> has copied.</param>
     public sealed record Arrival(Guid Volume, Guid Image, long SizeBytes, string Format, string Description, Guid? Parent = null)
         : LiveStep;
 

@@ -12,7 +12,7 @@ sealed class LogScope : IDisposable
         scope = DiagnosticLog.Node.Logger.BeginScope(this);
     }
 
-    /// <summary>A loop inherits the scope of the request that started it, but must not carry that label after the reply.</summary>
+    /// <summary>False once disposed. A loop inherits the scope of the request that started it, but must then drop the label.</summary>
     public bool IsOpen { get; private set; } = true;
 
     public override string ToString() => $"{kind} {id}";

@@ -4,7 +4,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="LeaseMarginSeconds">
 /// The time until this host's lease deadline if no further renewal succeeds; 1e9 on local storage, which has no lease.
 /// </param>
-/// <param name="Watchdog"><c>none (unsafe)</c> unless a watchdog would reset this host when it hangs.</param>
+/// <param name="Watchdog">The watchdog in use, <c>none (unsafe)</c>, or a note that this kind of storage needs none.</param>
 /// <param name="Space">The pool's space. Only the SPM reports it.</param>
 /// <param name="Url">The address that this node advertises to other hosts.</param>
 /// <param name="OwnHostOnly">The advertised address cannot be used from another host.</param>
@@ -101,8 +101,10 @@ public sealed record HostReply(
 /// What to do after a storage error, as in oVirt: <c>auto_resume</c> (the default for a new guest), <c>leave_paused</c> or <c>kill</c>.
 /// </param>
 /// <param name="KillAfterSeconds">For <c>kill</c>: the longest pause after which the guest may still be resumed.</param>
-/// <param name="Agent">Socket of its guest agent.</param>
-/// <param name="Borrowed">The socket belongs to a manager: the node polls it and never stays connected. The first request decides.</param>
+/// <param name="Agent">The socket of the QEMU guest agent.</param>
+/// <param name="Borrowed">
+/// The socket belongs to a VM manager, so the node polls it and never stays connected. Later requests cannot change this.
+/// </param>
 public sealed record WatchGuestRequest(
     string Qmp, string? Name, string? ResumeBehavior = null, double? KillAfterSeconds = null, string? Agent = null, bool Borrowed = false);
 

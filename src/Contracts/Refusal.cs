@@ -68,7 +68,7 @@ public enum RefusalCode
     /// <summary>Storage or peer cannot be reached now (503).</summary>
     Unavailable,
 
-    /// <summary>Data on the storage is damaged; nothing was changed (500).</summary>
+    /// <summary>Data on the storage or in an image is damaged (500).</summary>
     Damaged,
 
     /// <summary>The caller lacks permission (403), or is not authenticated (401).</summary>

@@ -12,7 +12,7 @@ namespace OvirtSpm.Contracts;
 /// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated.
 /// </param>
 /// <param name="RefusesShortPrefixes">Commands that destroy data refuse a uuid prefix of under 8 characters.</param>
-/// <param name="Takeover"><c>quick</c>; null for <c>proven</c>, the default.</param>
+/// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>
 /// <param name="State"><c>active</c>, or <c>closed</c> to new disks; null from an earlier release.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk.</param>
@@ -26,8 +26,10 @@ public sealed record SpaceReply(
 /// <param name="ReservePercent">
 /// The reserve as a percentage of the pool's size. If <c>reserveMib</c> is also set, the larger reserve applies.
 /// </param>
-/// <param name="Takeover"><c>quick</c> or <c>proven</c>.</param>
-/// <param name="State"><c>active</c> or <c>closed</c>.</param>
+/// <param name="Takeover">
+/// The takeover mode: <c>quick</c> replaces a silent SPM within seconds; <c>proven</c> waits until it is proven dead.
+/// </param>
+/// <param name="State">The domain's state: <c>active</c>, or <c>closed</c> to new disks.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk: a whole number of tebibytes, from 8 to 64.</param>
 public sealed record SpaceRequest(
     int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,

@@ -29,7 +29,7 @@ public sealed record TransferReply(
 
 public sealed record RangeReply(long Start, long Length);
 
-/// <param name="Zero">Reads as zeros, and need not be read.</param>
+/// <param name="Zero">The range contains only zeros, and need not be read.</param>
 /// <param name="Same">True if the range is unchanged from the download's <c>since</c> state; otherwise null.</param>
 public sealed record ExtentReply(long Start, long Length, bool Zero, bool? Same = null);
 

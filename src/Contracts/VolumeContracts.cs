@@ -91,7 +91,9 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
 /// <param name="Adopt">File domains only: a file on the SPM's host that is moved into the domain, unchanged, to become the volume.</param>
 /// <param name="Now">LVM thin domains only: do not wait until the parent template has been fetched.</param>
 /// <param name="Unique">Refuse the creation if another volume has this alias.</param>
-/// <param name="Flat">Never part of a chain: its manager keeps snapshots inside the image, and the volume grows to hold them.</param>
+/// <param name="Flat">
+/// The volume is never part of a chain: its VM manager keeps snapshots inside the image, and it grows to hold them.
+/// </param>
 /// <param name="Replaces">For an upload to a shared domain: an inactive disk whose image and name the volume takes over once it is
 /// complete. The disk's former top stays as a snapshot.</param>
 public sealed record CreateVolumeRequest(
@@ -162,7 +164,8 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     public string? Request { get; init; }
 
     /// <summary>
-    /// As in oVirt, the change is refused unless the volume has this generation, and increments it on success. Null accepts any generation.
+    /// As in oVirt, the change is refused unless the volume has this generation; most changes then increment it. Null accepts any
+    /// generation. Local domains do not support this field.
     /// </summary>
     public int? ExpectedGeneration { get; init; }
 
@@ -235,9 +238,9 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 }
 
 /// <param name="Request">The request id, which must stay the same on every retry; optional.</param>
-/// <param name="Wipe">Overwrite it with zeros first.</param>
+/// <param name="Wipe">Overwrite the volume with zeros first.</param>
 /// <param name="Discard">Discard the volume's blocks, after the wipe if there is one.</param>
-/// <param name="WithSnapshots">Also delete the volumes below it, down to a template or a volume that another one depends on.</param>
+/// <param name="WithSnapshots">Also delete the backing volumes, stopping at a template or a volume that another one depends on.</param>
 public sealed record DeleteVolumeRequest(
     string Volume, string? Request = null, bool Wipe = false, bool Discard = false, bool WithSnapshots = false)
     : IPoolRequest<DeleteVolumeReply>, ITaskRequest

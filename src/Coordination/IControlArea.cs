@@ -69,7 +69,9 @@ interface IControlArea : IHostIds, IDisposable
     /// </summary>
     Task WhenAllWritesReturnedAsync();
 
-    /// <summary>R48: evidence of which machine a host id belongs to.</summary>
+    /// <summary>
+    /// R48: determines whose activations are recorded under this host id, as evidence of which machine the id belongs to.
+    /// </summary>
     Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self);
 
     /// <summary>Adopts the entries that a killed command on this machine left in its host id's activation map.</summary>

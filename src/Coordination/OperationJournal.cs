@@ -132,7 +132,9 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
     }
 
     /// <summary>Writes the queued records. This never overlaps a commit, because the pool's writer performs both.</summary>
-    /// <returns>False if queued records were not written, because they are too large or the fence rejected the write.</returns>
+    /// <returns>
+    /// False if the queued records were not written, because the journal has no room for them or the fence rejected the write.
+    /// </returns>
     /// <exception cref="IOException">R6: the write may still complete, so nothing more may be written in this epoch.</exception>
     public async ValueTask<bool> AppendAsync(PoolFence fence)
     {

@@ -3,7 +3,7 @@ using OvirtSpm.DataPath.Disks;
 namespace OvirtSpm.DataPath;
 
 /// <summary>A volume this host serves to a guest.</summary>
-/// <param name="Lease">Null unless it is active exclusively.</param>
+/// <param name="Lease">The volume's own lease; null unless the volume was activated exclusively.</param>
 sealed record ActiveVolume(Guid Volume, int Slot, bool ReadOnly, ILiveVolume Export, IServedVolume Served, VolumeLease? Lease = null)
 {
     /// <summary>This host holds the volume's own lease while the volume is active.</summary>

@@ -176,7 +176,7 @@ internal sealed class HeldWrites(IGrowthRequests growth, VolumeExportOptions opt
         {
             if (waiting.Contains(first))
             {
-                // QEMU has only 16 requests in flight. Those queued behind them must not wait for another limit.
+                // QEMU keeps only 16 requests in flight. Fail the writes queued behind them at once, instead of holding them again.
                 fullSince = clock.GetTimestamp();
                 Finish(_ => true, null);
             }

@@ -3,7 +3,10 @@ namespace OvirtSpm.DataPath;
 /// <summary>Asks the SPM for a larger volume.</summary>
 public interface IGrowthRequests
 {
-    /// <summary>Called when a guest's write waits past the end. At most one call per volume is open at a time.</summary>
+    /// <summary>
+    /// Called when a guest's write is held past the end of the volume. Calls for one volume overlap only if an earlier call has exceeded
+    /// the hold limit.
+    /// </summary>
     /// <param name="absoluteBytesWanted">The minimum size that covers all currently held writes.</param>
     /// <param name="stop">Cancelled when the volume is deactivated.</param>
     /// <returns><see cref="GrowthAnswer.Granted"/> only after the implementation has grown the export's table.</returns>

@@ -26,7 +26,7 @@ interface ILiveVolume
     /// <summary>Guest I/O continues after this process exits.</summary>
     bool OutlivesNode { get; }
 
-    /// <summary>The largest size that it can take on while a guest has it open.</summary>
+    /// <summary>The largest size to which the volume can grow while a guest has it open.</summary>
     long AddressableBytes => long.MaxValue;
 
     /// <summary>A write has failed for lack of space, and its guest does not seem to have repeated it successfully.</summary>

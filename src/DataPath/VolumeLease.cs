@@ -9,12 +9,11 @@ namespace OvirtSpm.DataPath;
 
 /// <summary>The lease of an exclusively active volume. It is stored at oVirt's location, and held under this node's host id.</summary>
 /// <remarks>
-/// It protects the volume's data as the SPM lease protects the metadata: every write checks a fence that closes T/2 before the deadline,
-/// and the kill timer and the watchdog stay armed until the fence is closed and all writes have completed (R21, R25).
-/// Other volumes stay writable when the host id is lost (R12). This one does not, because after the deadline its lease may pass to sanlock,
-/// which ignores activation maps.
-/// Acquire and release the lease only while the activation map lists the volume. Otherwise its slot, which determines the lease's location,
-/// may be reassigned at any time (R10).
+/// The lease protects the volume's data as the SPM lease protects the metadata: every write checks a fence that closes T/2 before the
+/// deadline, and the kill timer and the watchdog stay armed until the fence is closed and all writes have completed (R21, R25). Other
+/// volumes stay writable when the host id is lost (R12). This one does not, because after the deadline its lease may pass to sanlock, which
+/// ignores activation maps. Acquire and release the lease only while the activation map lists the volume. Otherwise its slot, which
+/// determines the lease's location, may be reassigned at any time (R10).
 /// </remarks>
 sealed class VolumeLease
 {

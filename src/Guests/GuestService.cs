@@ -16,10 +16,12 @@ sealed class GuestService(
     /// <summary>A threshold that no write passes.</summary>
     public const long Never = long.MaxValue / 2;
 
-    /// <summary>libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
+    /// <summary>Libvirt guests are polled, because libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
     static readonly TimeSpan LibvirtPoll = TimeSpan.FromSeconds(5);
 
-    /// <summary>The limit of a file name. Even percent-encoded, such a name fits into an HTTP request line.</summary>
+    /// <summary>
+    /// The maximum length of a guest name, the same as for a file name. Even percent-encoded, it fits into an HTTP request line.
+    /// </summary>
     const int LongestName = 255;
 
     readonly ConcurrentDictionary<string, MonitoredGuest> guests = [];
@@ -232,7 +234,7 @@ sealed class GuestService(
         }
         catch (Refusal)
         {
-            // Written by another version.
+            // The saved policy is invalid, probably because another version wrote it.
             return null;
         }
     }

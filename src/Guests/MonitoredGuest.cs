@@ -6,7 +6,9 @@ namespace OvirtSpm.Guests;
 /// <summary>Runs the watch of one guest, and describes its state for the API.</summary>
 sealed class MonitoredGuest
 {
-    /// <summary>More than the longest benchmark needs. Older latencies remain only in the histogram.</summary>
+    /// <summary>
+    /// The extend latencies kept per disk: more than the longest benchmark needs. Older ones remain only in the histogram.
+    /// </summary>
     const int LatenciesKept = 4096;
 
     const string NoDiskHere =
@@ -40,7 +42,7 @@ sealed class MonitoredGuest
 
     public GuestWatch Watch { get; }
 
-    /// <summary>Completes when its disks were read for the first time.</summary>
+    /// <summary>Completes once the guest's disks have been read, or the socket turns out not to belong to a guest.</summary>
     public Task Seen => seen.Task;
 
     public async Task StopAsync()

@@ -5,7 +5,7 @@ public enum ConfirmOutcome
 {
     Ours,
 
-    /// <summary>A stalled rival had written an older version of ours back; it was corrected.</summary>
+    /// <summary>The lease is still ours. A late write had put an older version into the leader record, which has been restored.</summary>
     Restored,
 
     /// <summary>The lease is not held by this host, or the deadline has passed. The caller must stop at once.</summary>

@@ -9,7 +9,7 @@ namespace OvirtSpm.Leases;
 /// <exception cref="IOException">The device refused or failed; the message names offset, length and errno.</exception>
 public interface ILeaseArea
 {
-    /// <summary>512 or 4096.</summary>
+    /// <summary>The sector size in bytes: 512 or 4096.</summary>
     int SectorSize { get; }
 
     long SizeBytes { get; }

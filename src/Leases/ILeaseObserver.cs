@@ -7,7 +7,7 @@ namespace OvirtSpm.Leases;
 /// </summary>
 public interface ILeaseObserver
 {
-    /// <param name="took">From the start of the read to the end of the write.</param>
+    /// <param name="took">The duration of the renewal, from the start of its read to the end of its write.</param>
     /// <param name="marginBefore">What was left of the old deadline when the renewal succeeded.</param>
     /// <param name="expiresAt">The new deadline, as time since boot on the boot clock.</param>
     void Renewed(TimeSpan took, TimeSpan marginBefore, TimeSpan expiresAt);

@@ -29,7 +29,7 @@ public interface IWatchdog
     /// Arms the watchdog to reset the machine within W after <paramref name="expiresAt"/>, unless it is fed again or disarmed.
     /// </summary>
     /// <param name="expiresAt">Time since boot on the boot clock.</param>
-    /// <returns>Why it is not armed; null when it is.</returns>
+    /// <returns>Why the watchdog could not be armed, or null on success.</returns>
     string? Feed(TimeSpan expiresAt);
 
     /// <summary>Cancels the reset. Call it only when no write can still reach the storage under the lease.</summary>

@@ -5,7 +5,10 @@ internal readonly struct LeaseClock(TimeProvider bootClock)
 {
     public TimeSpan Now => bootClock.GetElapsedTime(0);
 
-    /// <summary>Never 0 (that means free) and never below <paramref name="atLeast"/>: a timestamp must not go back within a generation.</summary>
+    /// <summary>
+    /// Converts a time to an on-disk timestamp. The result is never 0, which means free, and never below <paramref name="atLeast"/>,
+    /// because a timestamp must not go back within a generation.
+    /// </summary>
     public static ulong OnDisk(TimeSpan now, ulong atLeast) => Math.Max(Math.Max(1, atLeast), (ulong)Math.Max(0, now.Ticks / TimeSpan.TicksPerSecond));
 
     /// <summary>

@@ -17,7 +17,7 @@ public static class LeaseDump
         RecordError LeaderError, LeaderRecord? Leader, RecordError RequestError, RequestRecord Request, IReadOnlyList<VoteSector> Votes);
 
     /// <summary>The geometry stated by the first leader at <paramref name="offsetBytes"/>, of either kind.</summary>
-    /// <remarks>Reads 4096 bytes: that works on both sector sizes.</remarks>
+    /// <remarks>The read is 4096 bytes long, which is valid for both sector sizes.</remarks>
     /// <exception cref="IOException">The storage failed.</exception>
     public static async ValueTask<(LeaderKind Kind, LeaseGeometry Geometry)?> DetectAsync(ILeaseArea area, long offsetBytes)
     {

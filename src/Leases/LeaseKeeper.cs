@@ -6,9 +6,9 @@ namespace OvirtSpm.Leases;
 
 /// <summary>Acquires, renews and releases one host id of a lockspace. All resource leases are held under that host id.</summary>
 /// <remarks>
-/// One loop: <see cref="JoinAsync"/>, then <see cref="RunAsync"/>, then <see cref="LeaveAsync"/>, one after the other.
-/// One object per host id and process, also across losing and joining again: it knows which writes of its former life are still out.
-/// <see cref="Deadline"/>, <see cref="Hosts"/> and <see cref="Generation"/> may be read from any thread.
+/// Call <see cref="JoinAsync"/>, <see cref="RunAsync"/> and <see cref="LeaveAsync"/> in sequence. A process must reuse the same instance
+/// when it rejoins, because the instance tracks the writes still in flight from earlier generations. <see cref="Deadline"/>,
+/// <see cref="Hosts"/> and <see cref="Generation"/> may be read from any thread.
 /// </remarks>
 public sealed partial class LeaseKeeper
 {
@@ -210,7 +210,7 @@ public sealed partial class LeaseKeeper
     /// <returns>
     /// Why the loop exited. Unless the reason is <see cref="LeaseLostReason.Stopped"/>, the deadline is closed and nothing may be written.
     /// </returns>
-    /// <exception cref="InvalidOperationException">Not joined, or running already.</exception>
+    /// <exception cref="InvalidOperationException">The host id has not been joined, or the renewal loop is already running.</exception>
     public async Task<LeaseLost> RunAsync(CancellationToken stop)
     {
         if (written is null || Interlocked.Exchange(ref running, 1) == 1)

@@ -14,8 +14,8 @@ public sealed record LeaseTiming
     private const int ClockRatePartsPerMillion = 1000;
 
     /// <param name="IoTimeout">T: whole seconds, 1 to 255.</param>
-    /// <param name="WatchdogTimeout">W: whole seconds from 0; 0 means that nothing resets a machine whose writes hang.</param>
-    /// <exception cref="ArgumentOutOfRangeException">A value outside these limits.</exception>
+    /// <param name="WatchdogTimeout">W: whole seconds, 0 to 3600. Zero means that nothing resets a machine whose writes hang.</param>
+    /// <exception cref="ArgumentOutOfRangeException">A timeout is out of range or not a whole number of seconds.</exception>
     public LeaseTiming(TimeSpan IoTimeout, TimeSpan WatchdogTimeout)
     {
         if (IoTimeout.Ticks % TimeSpan.TicksPerSecond != 0 || IoTimeout < TimeSpan.FromSeconds(1) || IoTimeout > TimeSpan.FromSeconds(255))

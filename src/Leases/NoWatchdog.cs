@@ -1,6 +1,6 @@
 namespace OvirtSpm.Leases;
 
-/// <summary>No watchdog: late writes are found and repaired, not prevented.</summary>
+/// <summary>Stands in when no watchdog is configured. Nothing then prevents a late write from a hung host.</summary>
 public sealed class NoWatchdog : IWatchdog
 {
     public bool IsUnsafe => true;

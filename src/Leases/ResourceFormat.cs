@@ -6,7 +6,9 @@ namespace OvirtSpm.Leases;
 /// <summary>Formats a free resource at version 0: leader record, request record and empty votes.</summary>
 public static class ResourceFormat
 {
-    /// <param name="offsetBytes">Multiple of the geometry's area size. One area from there is overwritten.</param>
+    /// <param name="offsetBytes">
+    /// The resource's offset, a multiple of <see cref="LeaseGeometry.AlignBytes"/>. That many bytes are overwritten.
+    /// </param>
     /// <param name="numHosts">
     /// The highest host id that may acquire it, which limits how much a ballot reads; null for the geometry's maximum.
     /// </param>

@@ -30,10 +30,10 @@ public sealed class AlignedBufferPool(long idleBytesMax = 64L << 20) : MemoryPoo
         }
     }
 
-    /// <param name="minBufferSize">In bytes; −1 for one page.</param>
+    /// <param name="minBufferSize">The minimum size in bytes, or −1 for one page.</param>
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => RentAligned(minBufferSize < 0 ? AlignedBuffer.Alignment : minBufferSize);
 
-    /// <returns>At least <paramref name="lengthBytes"/>; dispose it once.</returns>
+    /// <returns>A buffer of at least <paramref name="lengthBytes"/> bytes, which the caller must dispose of exactly once.</returns>
     public AlignedBuffer RentAligned(int lengthBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(lengthBytes);

@@ -40,8 +40,8 @@ class ControlDevice : IControlDevice
     }
 
     /// <summary>
-    /// R7: a killed process exits without waiting for its io_uring writes. Only its lock remains, which a container with its own device
-    /// nodes would not see.
+    /// Whether /dev is the host's own. R7: a killed process exits without waiting for its io_uring writes, and only its lock reveals them.
+    /// A container with its own device nodes would not see that lock.
     /// </summary>
     internal static bool HasHostsDeviceNodes => ShareMount.Of("/dev").FileSystem == "devtmpfs";
 

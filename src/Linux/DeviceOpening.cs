@@ -84,7 +84,7 @@ internal static unsafe class DeviceOpening
     public static bool IsBlockDevice(string path)
     {
         FileStatus status;
-        // The subsequent open fails in the same way, and reports the error.
+        // If statx fails, the caller's open fails in the same way and reports the error.
         if (Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) != 0)
         {
             return false;

@@ -29,7 +29,7 @@ public sealed class DirectBlockDevice : IDisposable
 
     public bool IsBlockDevice => Geometry.IsBlockDevice;
 
-    /// <summary>512 or 4096.</summary>
+    /// <summary>The sector size in bytes: 512 or 4096.</summary>
     public int SectorSize => Geometry.SectorSize;
 
     /// <summary>The size when the device was opened or last refreshed. Requests beyond it are rejected.</summary>
@@ -51,7 +51,7 @@ public sealed class DirectBlockDevice : IDisposable
     internal DeviceGeometry Geometry { get; private set; }
 
     /// <summary>Updates <see cref="SizeBytes"/> if the device has grown.</summary>
-    /// <exception cref="IOException">The kernel did not report its size.</exception>
+    /// <exception cref="IOException">The kernel did not report the device's size.</exception>
     public Task RefreshSizeAsync() => UseAsync(_ =>
     {
         try
@@ -113,8 +113,8 @@ public sealed class DirectBlockDevice : IDisposable
     /// completes. It is visible to all local processes that open the same device node or file, but not through another node of the same
     /// device (a container's private /dev) or the file behind a loop device.
     /// </remarks>
-    /// <returns>False if another open of the same path holds it. Held until <see cref="Dispose"/>.</returns>
-    /// <exception cref="IOException">The file system has no such locks.</exception>
+    /// <returns>False if another open file description holds a conflicting lock.</returns>
+    /// <exception cref="IOException">The lock call failed, for example because the file system does not support OFD locks.</exception>
     public bool TryLockRange(long offsetBytes, long lengthBytes) => SetLock(Libc.F_WRLCK, offsetBytes, lengthBytes);
 
     /// <summary>Releases a lock before the device is closed.</summary>

@@ -5,7 +5,7 @@ namespace OvirtSpm.Linux;
 static class DirectoryPath
 {
     /// <summary>Returns the absolute path with all symbolic links resolved.</summary>
-    /// <exception cref="Refusal">It cannot be opened.</exception>
+    /// <exception cref="Refusal">The directory cannot be opened.</exception>
     public static string Real(string directory)
     {
         var descriptor = Libc.open(directory, Libc.O_RDONLY | Libc.O_CLOEXEC, 0);

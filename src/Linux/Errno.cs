@@ -27,6 +27,6 @@ internal static class Errno
     public const int EDQUOT = 122;
     public const int ECANCELED = 125;
 
-    /// <returns>"Input/output error (errno 5)"</returns>
+    /// <returns>A text such as "Input/output error (errno 5)".</returns>
     public static string Text(int errno) => $"{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
 }

@@ -16,7 +16,7 @@ public sealed class ImageFile : IImageFile
 
     public long SizeBytes { get; }
 
-    /// <exception cref="Refusal">Neither a file nor a block device.</exception>
+    /// <exception cref="Refusal">The path is neither a regular file nor a usable block device.</exception>
     /// <exception cref="IOException">The file does not exist or cannot be opened.</exception>
     public static IImageFile Open(string path)
     {
@@ -36,7 +36,7 @@ public sealed class ImageFile : IImageFile
     }
 
     /// <summary>Opens a file for reading without the flock that .NET takes: on NFS that locks every byte, as a writer does.</summary>
-    /// <exception cref="IOException">It cannot be opened.</exception>
+    /// <exception cref="IOException">The file cannot be opened.</exception>
     internal static SafeFileHandle OpenUnlocked(string path)
     {
         if (Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC, 0) is >= 0 and var descriptor)

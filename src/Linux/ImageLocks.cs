@@ -19,7 +19,7 @@ static class ImageLocks
     static readonly int[] changes = [1, 3];
 
     /// <summary>Prevents QEMU and its tools from writing to or resizing the image until the file is closed.</summary>
-    /// <returns>False if one of them already has it open for writing.</returns>
+    /// <returns>False if QEMU or one of its tools already has the image open for writing or resizing.</returns>
     public static bool TryKeepWritersAway(SafeFileHandle file)
     {
         // Lock first, then check, as QEMU does, so that at least one of two racing programs sees the other.

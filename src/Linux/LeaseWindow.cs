@@ -34,7 +34,7 @@ public sealed class LeaseWindow : ILeaseArea
         return lane.WriteDurableAsync(startBytes + offsetBytes, data);
     }
 
-    // The device itself would accept such a request, and it would hit the neighboring volume.
+    // The device would accept a request outside this window, and it would hit the neighboring volume.
     void RefuseOutside(long offsetBytes, int length)
     {
         if (offsetBytes < 0 || length <= 0 || offsetBytes > SizeBytes - length)

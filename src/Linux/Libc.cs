@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Declarations only. Numbers are those of Linux on x86-64 and arm64; LibcAbiTests compares them with a C compiler's.</summary>
+/// <summary>
+/// The libc imports, with the constants of Linux on x86-64 and arm64. LibcAbiTests checks constants against the C headers.
+/// </summary>
 internal static unsafe partial class Libc
 {
     public const int O_RDONLY = 0;

@@ -4,7 +4,7 @@ namespace OvirtSpm.Linux;
 
 /// <summary>The mount that contains a directory, and whether its file locks are visible to other hosts.</summary>
 /// <param name="Point">The mount point.</param>
-/// <param name="FileSystem">Its type, e.g. <c>nfs4</c>.</param>
+/// <param name="FileSystem">The file system type, such as <c>nfs4</c>.</param>
 /// <param name="Source">A device, or <c>SERVER:/PATH</c>.</param>
 sealed partial record ShareMount(string Point, string FileSystem, string Source, IReadOnlyList<string> Options)
 {
@@ -47,7 +47,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     }
 
     /// <summary>The mount point that holds a path, and one that should hold it but is not mounted.</summary>
-    /// <param name="path">Absolute, with links resolved; it need not exist.</param>
+    /// <param name="path">An absolute path with links resolved. It need not exist.</param>
     /// <param name="expected">Mount points in addition to those of <c>/etc/fstab</c>.</param>
     public static (string Point, string? Missing) Locate(string path, IEnumerable<string> expected)
     {
@@ -66,7 +66,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         .Select(words => Unescape(words[1]).TrimEnd('/'));
 
     /// <summary>Returns why this mount's locks cannot be trusted to keep two hosts from writing at once.</summary>
-    /// <returns>Null if they can, or if the file system is local.</returns>
+    /// <returns>Null if the locks can be trusted, or if the file system is local.</returns>
     public string? WhyNotShared() =>
         Local.Contains(FileSystem) ? null
         : !IsNfs ? $"it is on {FileSystem}, whose locks are not known to exclude other hosts"
@@ -83,7 +83,9 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
 
     static bool IsBelow(string directory, string point) => point == "/" || directory == point || directory.StartsWith(point + "/", StringComparison.Ordinal);
 
-    /// <summary><c>36 35 0:52 /root /point rw,noatime shared:1 - nfs4 server:/path rw,vers=4.2</c></summary>
+    /// <summary>
+    /// Parses a mountinfo line, such as <c>36 35 0:52 /root /point rw,noatime shared:1 - nfs4 server:/path rw,vers=4.2</c>.
+    /// </summary>
     static ShareMount? Parse(string line)
     {
         var words = line.Split(' ');

@@ -20,8 +20,6 @@ static class SocketOwner
     }
 
     /// <summary>The uid that owns the client's end of a local TCP connection.</summary>
-    /// <param name="client">The other end.</param>
-    /// <param name="server">This end.</param>
     /// <returns>Null if no such established connection is found.</returns>
     public static uint? OfTcp(IPEndPoint client, IPEndPoint server)
     {

@@ -18,7 +18,8 @@ public interface IWriteGuard
     ValueTask? Issue(Func<ValueTask> write) => MayWrite() ? write() : null;
 
     /// <summary>
-    /// R25: rereads the lease from the disk. Called immediately before a commit's first header, in parallel with the last header check.
+    /// R25, R34: confirms from the disk that this host is still SPM. Called immediately before a commit's first header, in parallel with
+    /// the last header check.
     /// </summary>
     /// <returns>Why the header must not be written; null when it may.</returns>
     ValueTask<string?> ConfirmAsync() => default;

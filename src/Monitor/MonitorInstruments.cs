@@ -35,17 +35,17 @@ public sealed class MonitorInstruments
 
     public Histogram<double> ExtendLatency { get; }
 
-    /// <summary>Tag <c>outcome</c>; use <see cref="Extended"/>.</summary>
+    /// <summary>Tagged with <c>outcome</c>; increment it through <see cref="Extended"/>.</summary>
     public Counter<long> Extends { get; }
 
     public Counter<long> ThresholdEvents { get; }
 
     public Counter<long> Kills { get; }
 
-    /// <summary>Tag <c>reason</c>; use <see cref="Paused"/>.</summary>
+    /// <summary>Tagged with <c>reason</c>; increment it through <see cref="Paused"/>.</summary>
     public Counter<long> Pauses { get; }
 
-    /// <summary>Tag <c>reason</c>; use <see cref="Resumed"/>.</summary>
+    /// <summary>Tagged with <c>reason</c>; increment it through <see cref="Resumed"/>.</summary>
     public Counter<long> Resumes { get; }
 
     public Counter<long> Sessions { get; }

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace OvirtSpm.Qemu;
 
 /// <param name="IsInUse">The bitmap's QEMU was killed before saving it, so it may be missing writes.</param>
-/// <param name="IsRecording">It has recorded every write since it was created.</param>
+/// <param name="IsRecording">The bitmap is enabled and was saved cleanly, so it keeps tracking writes.</param>
 sealed record StoredBitmap(string Name, long GranularityBytes, bool IsInUse, bool IsRecording);
 
 /// <summary>The dirty bitmaps of qcow2 images that no guest has open.</summary>

@@ -24,7 +24,7 @@ sealed class PipeTool : IAsyncDisposable
     public Stream Output => process.StandardOutput.BaseStream;
 
     /// <summary>Closes the program's input and waits for it to exit.</summary>
-    /// <returns>Its error message, or null on success.</returns>
+    /// <returns>The program's error message, or null on success.</returns>
     public async Task<string?> EndAsync(CancellationToken stop)
     {
         await Input.DisposeAsync();
@@ -33,7 +33,7 @@ sealed class PipeTool : IAsyncDisposable
             : $"it exited with {process.ExitCode}";
     }
 
-    /// <summary>Its standard error after it has exited, whatever its exit code.</summary>
+    /// <summary>Returns the program's standard error after it has exited, whatever its exit code.</summary>
     public Task<string> ErrorsAsync() => complaint.SentenceAsync(clock);
 
     /// <summary>Kills the program, which unblocks any wait for its exit or its output.</summary>

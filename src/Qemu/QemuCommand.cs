@@ -13,7 +13,9 @@ static class QemuCommand
     /// <param name="alsoGood">A nonzero exit code that reports a finding rather than a failure.</param>
     /// <param name="what">The operation and the volume, for error messages.</param>
     /// <param name="directory">The working directory, which contains the sockets.</param>
-    /// <param name="createsFiles">As for <see cref="QemuProcess"/>.</param>
+    /// <param name="createsFiles">
+    /// qemu-img creates files for the user, so it keeps this process's privileges. It must be given only raw images.
+    /// </param>
     public static async Task<string> RunAsync(
         string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool createsFiles = false)
     {

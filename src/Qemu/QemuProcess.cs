@@ -19,7 +19,7 @@ static class QemuProcess
     /// <param name="createsFiles">
     /// The tool creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
-    /// <exception cref="Refusal">It cannot be started.</exception>
+    /// <exception cref="Refusal">The program is not installed, or cannot be started.</exception>
     public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage, bool talks = false, bool createsFiles = false)
     {
         // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.

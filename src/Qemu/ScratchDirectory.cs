@@ -112,7 +112,7 @@ sealed class ScratchDirectory : IDisposable
         }
         catch (IOException)
         {
-            // In use, or gone.
+            // Another process holds the lock, or the file is gone.
         }
         file?.Dispose();
         return null;

@@ -34,7 +34,7 @@ static class ToolUser
         }
     }
 
-    /// <summary>Lets the tools open a socket in such a directory.</summary>
+    /// <summary>Lets the tools open a socket in a directory that <see cref="AdmitTo"/> has prepared.</summary>
     /// <remarks>
     /// Uses chown rather than a setgid directory: hardened services may not set that bit, and without CAP_FSETID the kernel silently drops
     /// it.
@@ -61,7 +61,7 @@ static class ToolUser
         File.ReadLines("/proc/self/status").First(line => line.StartsWith("CapEff:", StringComparison.Ordinal)).AsSpan("CapEff:".Length).Trim(),
         NumberStyles.HexNumber, CultureInfo.InvariantCulture);
 
-    /// <remarks>A kernel without user namespaces has no such file.</remarks>
+    /// <remarks>A kernel without user namespaces has no uid_map or gid_map, and then every id is valid.</remarks>
     static bool IsMapped(string map) => !File.Exists($"/proc/self/{map}") || File.ReadLines($"/proc/self/{map}")
         .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(number => ulong.Parse(number, CultureInfo.InvariantCulture)).ToArray())
         .Any(range => Id - range[0] < range[2]);

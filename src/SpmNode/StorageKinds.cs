@@ -16,13 +16,13 @@ static class StorageKinds
     /// </summary>
     public static readonly IReadOnlyList<IStorageKind> All = [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
 
-    /// <exception cref="Refusal">A directory without a domain, or with several.</exception>
+    /// <exception cref="Refusal">The address is a directory with no domain, or with several.</exception>
     public static DomainPlace Find(DomainAddress address) =>
         All.Reverse().Select(kind => kind.Find(address)).First(place => place is not null)!;
 
     public static DomainPlace Find(string given, int? sectorSize = null) => Find(new DomainAddress(given, sectorSize));
 
-    /// <param name="name">Null: <c>file</c> for a directory, otherwise the default.</param>
+    /// <param name="name">The kind's name. Null selects <c>file</c> for a directory, and the default kind otherwise.</param>
     public static IStorageKind Named(string? name, string? location) =>
         All.Single(kind => kind.Name == (name ?? (Directory.Exists(location) ? "file" : All[0].Name)));
 

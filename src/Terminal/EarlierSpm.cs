@@ -38,7 +38,7 @@ static class EarlierSpm
         return await spm.StatusAsync() is { Space.State: null } status ? status.Name : null;
     }
 
-    /// <param name="lacks">What its release lacks, such as "has no quick takeover".</param>
+    /// <param name="lacks">What the SPM's release lacks, such as "has no quick takeover".</param>
     public static async Task<Refusal> RefusalAsync(IStoragePool pool, string lacks)
     {
         var name = pool is NodeClient node && (await node.HostsAsync()).FirstOrDefault(host => host.Role == "spm") is { } spm

@@ -49,7 +49,7 @@ static class Failures
         }
     }
 
-    /// <summary>Starts a command.</summary>
+    /// <summary>Resets the per-command state, and selects whether errors are also printed as JSON.</summary>
     public static void Begin(bool json) => current.Value = new Mode(json);
 
     /// <summary>Sets advice to append to the error if this node does not respond.</summary>
@@ -59,7 +59,7 @@ static class Failures
     public static void AdviseOnConflict(string advice) => current.Value?.OnConflict = advice;
 
     /// <param name="code">One of <see cref="RefusalCode"/>, <see cref="Stopped"/> or <see cref="Defect"/>.</param>
-    /// <param name="reason">As in <see cref="ErrorReply"/>.</param>
+    /// <param name="reason">The machine-readable reason, as in <see cref="ErrorReply"/>.</param>
     /// <returns>The exit code.</returns>
     public static int Report(string message, string code, string? reason = null, string? host = null)
     {

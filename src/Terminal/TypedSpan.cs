@@ -5,7 +5,7 @@ namespace OvirtSpm.Terminal;
 /// <summary>Parses a duration: <c>30m</c> (minutes), <c>2h</c>, <c>3d</c>, <c>2w</c>.</summary>
 static class TypedSpan
 {
-    /// <summary>A thousand years.</summary>
+    /// <summary>The upper limit for a duration: about a thousand years.</summary>
     const double MostSeconds = 3.2e10;
 
     /// <returns>Null if the text is not a valid duration.</returns>

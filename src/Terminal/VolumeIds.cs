@@ -1,6 +1,6 @@
 namespace OvirtSpm.Terminal;
 
-/// <summary>Abbreviates UUIDs for tables. Every command accepts a unique prefix in place of a UUID.</summary>
+/// <summary>Abbreviates volume UUIDs for tables. Commands accept a unique prefix in place of a UUID.</summary>
 static class VolumeIds
 {
     /// <summary>The minimum prefix length for a table that lists all volumes of the pool, and for one that lists only some.</summary>

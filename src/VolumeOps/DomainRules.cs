@@ -65,7 +65,10 @@ static class DomainRules
         }
     }
 
-    /// <summary>A closed domain still accepts the volumes that snapshots, backups and restores of its own disks need.</summary>
+    /// <summary>
+    /// Rejects an oversized volume, and a new disk in a closed domain. A closed domain still accepts the volumes that snapshots, backups
+    /// and restores of its own disks need.
+    /// </summary>
     public static void Admit(SpaceTags rules, VolumeSpec wanted, ImageOrigin origin)
     {
         RefuseSize(rules, wanted.CapacityBytes);
@@ -79,7 +82,7 @@ static class DomainRules
         }
     }
 
-    /// <summary>An SPM of an earlier release would ignore these rules.</summary>
+    /// <summary>R41: whether the request sets a rule that an SPM of an earlier release would ignore.</summary>
     static bool IsGated(SpaceRequest request) =>
         request is { State: "closed" } or { Discard: true } or { MaxDiskBytes: > DomainLimits.DefaultDiskLimitBytes };
 

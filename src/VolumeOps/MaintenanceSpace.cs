@@ -5,7 +5,7 @@ namespace OvirtSpm.VolumeOps;
 /// <summary>R46: refuses maintenance that does not fit above the guests' reserve.</summary>
 static class MaintenanceSpace
 {
-    /// <summary>Estimates include a few tables. They must not block a merge that overwrites in place, and so frees space.</summary>
+    /// <summary>An estimate this small is always accepted: it is only qcow2 tables, and must not block a merge that frees space.</summary>
     const long ToleranceBytes = 2 << 20;
 
     /// <summary>The space of another domain, as its node reports it.</summary>

@@ -18,7 +18,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public bool IsFlat { get; init; }
 
-    /// <summary>Created as a snapshot, so that its image has one top until <see cref="Images.DiskReplacement"/> switches.</summary>
+    /// <summary>
+    /// The volume is created as a snapshot, so that its image keeps a single top until <see cref="Images.DiskReplacement"/> promotes it.
+    /// </summary>
     public bool IsReplacement { get; init; }
 
     public string Name => Uuid.ToString();

@@ -24,14 +24,14 @@ sealed class NodeClient : IPeerNode, IDisposable
         calls = new NodeCalls(address, timeout ?? TimeSpan.FromMinutes(10), handler, spm, isForeign);
     }
 
-    /// <summary>Set for the commands of a user: see <see cref="FailoverWait"/>.</summary>
+    /// <summary>Set for a user's commands, which retry after a failover; see <see cref="FailoverWait"/>.</summary>
     public bool WaitsForFailover { get; init; }
 
     /// <summary>The address uses unencrypted HTTP.</summary>
     public bool IsPlain => calls.Node.Scheme == Uri.UriSchemeHttp;
 
     /// <summary>Directs all further requests through this node to another host of the pool.</summary>
-    /// <param name="host">Its name or host id; null for this one.</param>
+    /// <param name="host">The target's name or host id; null for the contacted node.</param>
     /// <exception cref="Refusal">
     /// The host does not exist, or this node is an earlier release that would execute the requests itself.
     /// </exception>
@@ -72,7 +72,7 @@ sealed class NodeClient : IPeerNode, IDisposable
     public Task<string> MetricsAsync() =>
         calls.AskAsync("metrics", () => new HttpRequestMessage(HttpMethod.Get, "metrics"), content => content.ReadAsStringAsync());
 
-    /// <summary>Only a gateway has this route.</summary>
+    /// <summary>Lists the host's domains. Only a gateway has this route.</summary>
     public Task<IReadOnlyList<DomainEntry>> DomainsAsync() => SendAsync<IReadOnlyList<DomainEntry>>(HttpMethod.Get, "v1/domains");
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => SendAsync<IReadOnlyList<HostReply>>(HttpMethod.Get, "v1/hosts");

@@ -133,7 +133,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             }
             catch (Refusal)
             {
-                // The disk may change before the next attempt.
+                // Discard the partial file, because the disk may change before the next attempt.
                 File.Delete(path);
                 throw;
             }

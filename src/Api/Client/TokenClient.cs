@@ -7,7 +7,7 @@ static class TokenClient
     public static NodeClient OfUser(string url, TimeSpan? timeout = null, SpmSilence? spm = null) =>
         Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isForeign: false, "SPM_TOKEN");
 
-    /// <param name="isForeign">As in <see cref="NodeClient"/>.</param>
+    /// <param name="isForeign">The node belongs to another pool, so its redirects are not followed.</param>
     /// <param name="source">The origin of the token, for error messages.</param>
     /// <exception cref="Refusal">A token is malformed.</exception>
     public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isForeign, string source)

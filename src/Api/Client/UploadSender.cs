@@ -16,7 +16,7 @@ sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProg
 
     public bool HasSentAll => sent.IsWhole;
 
-    /// <summary>Sends what is still missing of a disk's runs, which are in order.</summary>
+    /// <summary>Sends the parts of the given ranges that have not been sent yet. The ranges must be in ascending order.</summary>
     public async Task SendMissingAsync(IEnumerable<DiskRun> runs, Func<long, Memory<byte>, Task> read)
     {
         var gaps = new Queue<(long OffsetBytes, long LengthBytes)>(sent.Missing(int.MaxValue));
@@ -35,7 +35,7 @@ sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProg
         }
     }
 
-    /// <summary>Returns when its last piece is in flight.</summary>
+    /// <summary>Sends one range, and returns when its last piece is in flight.</summary>
     public async Task SendAsync(DiskRun run, Func<long, Memory<byte>, Task> read)
     {
         for (long at = run.Start, end = run.Start + run.Length, length; at < end; at += length)

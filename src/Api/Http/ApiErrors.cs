@@ -14,7 +14,7 @@ static class ApiErrors
     {
         var (request, response, started) = (context.Request, context.Response, Stopwatch.GetTimestamp());
         using var scope = new LogScope("request", context.TraceIdentifier);
-        // Headers, queries and bodies may contain secrets.
+        // Log only the method and path: headers, queries and bodies may contain secrets.
         DiagnosticLog.Api.Debug($"{request.Method} {request.Path}");
         if (ApiServer.IsUpload(request) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

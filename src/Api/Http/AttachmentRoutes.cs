@@ -14,7 +14,7 @@ static class AttachmentRoutes
         app.MapDelete(Disk, Role.Operator, (string disk) => Of(node).DetachAsync(disk));
         ILibvirtGuests Libvirt() => node.Libvirt ?? throw NotShared;
         app.MapPost("/v1/libvirt/hook", Role.Operator, (LibvirtHookRequest request) => Libvirt().HookAsync(request));
-        // These change libvirt's domains and directories as root.
+        // These routes require an admin, because they change libvirt's domains and directories as root.
         app.MapPost("/v1/libvirt/disks", Role.Admin, (PlugDiskRequest request) => Libvirt().PlugAsync(request));
         app.MapPost("/v1/libvirt/removals", Role.Admin, (UnplugDiskRequest request) => Libvirt().UnplugAsync(request));
         app.MapPost("/v1/libvirt/imports", Role.Admin, (ImportDisksRequest request) => Libvirt().ImportAsync(request));

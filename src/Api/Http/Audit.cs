@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Writes a JSON line for every change that a user requests from this node, and for every request that is denied.</summary>
+/// <summary>Writes a JSON line for each change that a user requests from this node and, up to a rate limit, for each denial.</summary>
 /// <remarks>
 /// The node that executes a request logs it. Requests between hosts and individual writes of disk data are not logged as changes.
 /// </remarks>

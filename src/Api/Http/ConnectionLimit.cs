@@ -18,7 +18,7 @@ sealed class ConnectionLimit(int most, Action<string>? warn)
     int total;
     bool hasWarned;
 
-    /// <summary>A quarter of the files that this process may open.</summary>
+    /// <summary>The connection limit: a quarter of the files that this process may open, but at most 16384.</summary>
     public static int OfThisProcess() =>
         File.ReadLines("/proc/self/limits").FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))
             ?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The disks that managers use on one host.</summary>
+/// <summary>The disks that are attached on one host for VM managers, such as libvirt.</summary>
 interface IAttachments
 {
     /// <param name="disk">A volume's UUID, UUID prefix or alias, or the UUID of its image.</param>

@@ -8,7 +8,7 @@ interface IMembers
     /// <summary>The certificate that this host presents to the others.</summary>
     X509Certificate2 Certificate { get; }
 
-    /// <returns>Its host id; null when no host of the pool has this key.</returns>
+    /// <returns>The host id that has this key; null if there is none.</returns>
     ValueTask<int?> FindAsync(X509Certificate2 shown);
 
     /// <summary>Waits until the other hosts can find this host's key. Until then they would refuse its requests.</summary>

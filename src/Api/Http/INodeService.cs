@@ -7,7 +7,7 @@ interface INodeService : IStoragePool
 
     ITaskService Tasks { get; }
 
-    /// <summary>Null where volumes are not part of chains.</summary>
+    /// <summary>The tasks on running guests; null on local storage, which has no volume chains.</summary>
     IGuestTasks? GuestTasks => null;
 
     /// <summary>Null on local storage, where a volume's path never changes.</summary>

@@ -40,7 +40,7 @@ static class PoolRoutes
                 WithSnapshots = it.WithSnapshots ? "true" : null,
                 it.Request,
             }),
-        // The node reads the named source with its own privileges.
+        // This requires an admin, because the node reads the named source with its own privileges.
         new(Post, "/templates", Role.Admin, (AddTemplateRequest request) => request),
         new PoolRoute(Post, "/templates/{template}/fetch", Role.Operator, (string template, string? request) =>
             new FetchTemplateRequest(template, request))
@@ -69,7 +69,7 @@ static class PoolRoutes
         new(Post, "/hosts/{host}/fence", Role.Operator, (string host, FenceHostRequest request, HttpContext http) =>
             Access.Require(http, request.Force ? Role.Admin : Role.Operator, request with { Host = host })),
         new(Delete, "/hosts/{host}", Role.Admin, (string host) => new ForgetHostRequest(host)),
-        // This, the journal and the domain check read much of the LUN, which competes with lease I/O.
+        // The garbage, journal and check routes require an operator, because their large reads compete with lease I/O.
         new(Get, "/garbage", Role.Operator, () => new GarbageRequest(Collect: false)),
         new(Post, "/garbage/collect", Role.Admin, () => new GarbageRequest(Collect: true)),
         new(Get, "/journal", Role.Operator, () => new JournalRequest()),

@@ -65,7 +65,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
             await Task.WhenAny(board.EndOf(task), Task.Delay(wait < LongestWait ? wait : LongestWait, clock));
         }
         var known = board.Find(task) ?? Remembered(task);
-        // A later term on this host may have completed what the end of a term interrupted.
+        // If the task was interrupted by the end of an SPM term, a later term on this host may have completed it.
         var wasInterrupted = known.Code is nameof(RefusalCode.NotLeader) or nameof(RefusalCode.OutcomeUnknown)
             or nameof(RefusalCode.Unavailable);
         return wasInterrupted && RequestId.TryParse(task, out var id) && leading().Recall(id) is { Error: null } resumed ? resumed : known;

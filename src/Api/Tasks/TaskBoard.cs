@@ -14,7 +14,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
     /// <param name="act">
     /// The work. On cancellation it must roll back and return promptly. Its result is a volume, or the reply to a deletion.
     /// </param>
-    /// <param name="why">Why it cannot be cancelled; null when it can.</param>
+    /// <param name="why">Why the task cannot be cancelled; null if it can.</param>
     public TaskReply Begin<T>(string id, string kind, string volume, string? why, Func<IProgress<double>, CancellationToken, Task<T>> act) where T : class
     {
         Entry entry;

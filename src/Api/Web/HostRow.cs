@@ -3,7 +3,7 @@ namespace OvirtSpm.Api.Web;
 /// <param name="Since">Whole seconds since the last observed lease renewal; null while renewals are on time.</param>
 /// <param name="Margin">Whole seconds until the host's lease deadline; null if the host did not respond.</param>
 /// <param name="Lasts">The margin immediately after a renewal: 8 T.</param>
-/// <param name="Silence">Why it did not answer.</param>
+/// <param name="Silence">The error, if the host did not respond.</param>
 sealed record HostRow(
     string Name, string State, string Role, string Kind, string? Url, string? Build, int? Preference, bool? Maintenance, double? Since, double? Margin, double Lasts, bool? Reached,
     string? Doing, string? Silence)

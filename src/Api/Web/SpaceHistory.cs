@@ -7,7 +7,7 @@ sealed class SpaceHistory(IWebSource pool, TimeProvider clock)
 
     static readonly TimeSpan Interval = TimeSpan.FromMinutes(5);
 
-    /// <summary>The oldest first. Replaced as a whole, so readers need no lock.</summary>
+    /// <summary>The samples, oldest first. The list is replaced as a whole, so readers need no lock.</summary>
     public IReadOnlyList<SpaceSample> Samples { get; private set; } = [];
 
     public async Task RecordAsync(CancellationToken stop)

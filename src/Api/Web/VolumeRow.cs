@@ -4,7 +4,7 @@ namespace OvirtSpm.Api.Web;
 /// A disk's top volume in the web UI. Default values are omitted, because there can be thousands of rows. Sizes are in bytes.
 /// </summary>
 /// <param name="Size">The virtual size.</param>
-/// <param name="State">Null when it is ready.</param>
+/// <param name="State">The volume's state; null if it is ready.</param>
 sealed record VolumeRow(
     string? Alias, long Size, long Allocated, long Maximum, string Format, string? Role, string? State, IReadOnlyList<string>? On,
     IReadOnlyList<string>? Problems, IReadOnlyList<SnapshotRow>? Snapshots)

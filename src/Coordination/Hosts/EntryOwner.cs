@@ -3,13 +3,13 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <summary>Whose activations are recorded under a host id.</summary>
 enum EntryOwner
 {
-    /// <summary>There are none, or the storage does not show whose they are.</summary>
+    /// <summary>There are no activations, or the storage does not show whose they are.</summary>
     None,
 
-    /// <summary>This machine's, and its guests may be running.</summary>
+    /// <summary>The activations are from this machine's current boot, so their guests may be running.</summary>
     ThisBoot,
 
-    /// <summary>This machine's, from before it was rebooted.</summary>
+    /// <summary>The activations are from an earlier boot of this machine.</summary>
     EarlierBoot,
 
     OtherMachine,

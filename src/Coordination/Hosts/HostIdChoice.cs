@@ -14,7 +14,7 @@ static class HostIdChoice
     /// An id that was never used, or whose host was forgotten. Its sector is locked (R7), so two nodes that start on one machine choose
     /// different ids.
     /// </returns>
-    /// <exception cref="Refusal">There is none left.</exception>
+    /// <exception cref="Refusal">No unused host id is left.</exception>
     public static async Task<int> FindAsync(IControlArea controlArea, string name, IReadOnlySet<int> taken)
     {
         var size = controlArea.SectorSize;

@@ -8,12 +8,12 @@ sealed class HostIdOwnership(IControlArea area, HostIdentity self)
     {
         EntryOwner.OtherMachine => false,
         EntryOwner.None => await ReadRecordAsync() is { } record ? record.MachineId == self.MachineId
-            // The node stopped during its first join.
+            // There is no host record if the node stopped during its first join, so compare the lease name.
             : (await HostWatch.HeldAsync(area)).Any(held => held.HostId == self.HostId && $"{held.Lease?.Resource}" == self.LeaseName),
         _ => true,
     };
 
-    /// <summary>Checked before a join writes anything.</summary>
+    /// <summary>Checks that the host id is not another machine's. Called before a join writes anything.</summary>
     /// <param name="isRejoin">This process has held the host id before. Otherwise an operator may have assigned it on purpose.</param>
     /// <exception cref="Refusal">The host id belongs to another machine.</exception>
     public async Task RequireAvailableAsync(bool isRejoin)
@@ -30,7 +30,10 @@ sealed class HostIdOwnership(IControlArea area, HostIdentity self)
         }
     }
 
-    /// <summary>Another node holds the host id. This machine's entries would be stranded if its node chose another one.</summary>
+    /// <summary>
+    /// Builds the error for a host id that another node holds. This node may choose another id only if it has no activations under this
+    /// one.
+    /// </summary>
     public async Task<Refusal> RefusalOfAsync(JoinOutcome.Busy busy)
     {
         var message = $"host id {self.HostId} is in use by '{busy.Holder}': {busy.Why}.";

@@ -42,7 +42,7 @@ sealed class HostRecordStore(IControlArea controlArea)
     /// <summary>Like <see cref="ReadAllAsync"/>, but returns cached records for the ids above <paramref name="highestHost"/>.</summary>
     public async Task<HostRecordPair[]> ReadUpToAsync(int highestHost)
     {
-        // This runs frequently, so use a pooled buffer instead of allocating 256 KiB each time.
+        // This runs frequently and may read hundreds of kilobytes, so use a pooled buffer.
         var bytes = highestHost * controlArea.Layout.SectorSize;
         var buffer = ArrayPool<byte>.Shared.Rent(2 * bytes);
         var (first, second) = (buffer.AsMemory(0, bytes), buffer.AsMemory(bytes, bytes));

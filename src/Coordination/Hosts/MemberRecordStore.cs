@@ -9,7 +9,7 @@ sealed class MemberRecordStore(IControlArea controlArea)
     ILeaseArea Area => area ??= controlArea.Aside(SpmLayout.MemberRecords);
 
     /// <param name="record">Builds the record for a given sequence number.</param>
-    /// <exception cref="Refusal">A value does not fit.</exception>
+    /// <exception cref="Refusal">A value does not fit in its field of the record.</exception>
     public async Task PublishAsync(int host, Func<ulong, MemberRecord> record)
     {
         var copies = await ReadAsync(host);

@@ -27,7 +27,7 @@ sealed class Membership(
 
     public LeaseTiming Timing => timing;
 
-    /// <summary>Null before the first join.</summary>
+    /// <summary>Renews the host id lease; null before the first join.</summary>
     public LeaseKeeper? Keeper { get; private set; }
 
     public ulong Generation => Keeper?.Generation ?? 0;
@@ -160,7 +160,7 @@ sealed class Membership(
     }
 
     /// <summary>Writes this host's member record, unless the host id is not held or is being released.</summary>
-    /// <exception cref="Refusal">A value does not fit.</exception>
+    /// <exception cref="Refusal">A value does not fit in its field of the record.</exception>
     public async Task PublishMemberAsync(Func<ulong, MemberRecord> record)
     {
         await publishing.WaitAsync();
@@ -229,7 +229,7 @@ sealed class Membership(
     }
 
     /// <summary>R7: locks another host id against nodes on this machine. It has no effect on other machines.</summary>
-    /// <returns>False when a process of this machine has it.</returns>
+    /// <returns>False if another process on this machine holds the lock.</returns>
     public bool TryLockOther(int hostId) => controlArea.TryLockHostId(hostId);
 
     /// <summary>A keeper that can acquire another host id, under a lease name that no other attempt has (R30).</summary>
@@ -294,7 +294,7 @@ sealed class Membership(
     /// <summary>
     /// R23: the host ids that are held without an ovirt-spm record. For commands, which do not run long enough to observe renewals.
     /// </summary>
-    /// <remarks>As <see cref="ForeignHosts"/>.</remarks>
+    /// <remarks>A joining node that has no record yet is recognized by its lease name.</remarks>
     public async Task<IReadOnlyList<HostHolder>> ForeignHostsOnDiskAsync()
     {
         var held = await new HostWatch(controlArea, bootClock).HeldAsync();

@@ -4,14 +4,14 @@ using RecordError = OvirtSpm.Formats.RecordError;
 
 namespace OvirtSpm.Coordination.Hosts;
 
-/// <summary>R34, R36, R37: this host's part in quick takeover, apart from the metadata.</summary>
+/// <summary>R34, R36, R37: reads and writes the term sector for quick takeover, and checks whether an SPM may be deposed.</summary>
 sealed class OpenTerms(Membership membership)
 {
     TermRecord? announced;
 
     IControlArea ControlArea => membership.ControlArea;
 
-    /// <summary>The term sector as this host last wrote it.</summary>
+    /// <summary>The term record that this host last announced or opened.</summary>
     public TermRecord? Announced => announced;
 
     /// <summary>The term that this host would open under a fence.</summary>

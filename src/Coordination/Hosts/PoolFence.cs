@@ -20,7 +20,7 @@ public sealed class PoolFence(
 
     public ulong Epoch { get; } = epoch;
 
-    /// <summary>R34: another host may depose this SPM at any time.</summary>
+    /// <summary>R34: whether the term is open, meaning that another host may depose this SPM at any time.</summary>
     public bool IsOpen => isNewest is not null;
 
     /// <summary>R37: the host id of a deposed SPM that may still write; null unless this term is interim.</summary>

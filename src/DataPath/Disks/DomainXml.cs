@@ -41,7 +41,7 @@ sealed class DomainDisk(XElement element)
 {
     public XElement Element => element;
 
-    /// <summary>For example, <c>vda</c>.</summary>
+    /// <summary>The disk's target name, such as <c>vda</c>.</summary>
     public string Target => (string?)element.Element("target")?.Attribute("dev") ?? "";
 
     public bool IsCdrom => (string?)element.Attribute("device") == "cdrom";

@@ -33,6 +33,6 @@ public interface INbdExport
     /// <summary>
     /// Returns the allocation status of a range as contiguous extents from its start. They may cover less than the whole range.
     /// </summary>
-    /// <param name="extentsMax">At least 1.</param>
+    /// <param name="extentsMax">The maximum number of extents to return; at least 1.</param>
     IReadOnlyList<NbdExtent> BlockStatus(long offsetBytes, long lengthBytes, int extentsMax);
 }

@@ -24,7 +24,7 @@ internal struct NbdCursor(byte[] data)
         return taken;
     }
 
-    /// <summary>u32 length, then that many bytes of UTF-8.</summary>
+    /// <summary>Reads a u32 length, followed by that many bytes of UTF-8.</summary>
     public bool TryString(out string value)
     {
         value = "";

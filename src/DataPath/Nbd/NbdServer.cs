@@ -13,7 +13,7 @@ public sealed class NbdServer : IAsyncDisposable
     /// <summary>The size of sun_path on Linux, excluding the terminating NUL.</summary>
     public const int PathBytesMax = 107;
 
-    /// <summary>The kernel doubles this value. A buffer four times as large was measured to be slower.</summary>
+    /// <summary>The socket's send buffer size, which the kernel doubles. A buffer four times as large was measured to be slower.</summary>
     const int SendBufferBytes = 576 << 10;
 
     readonly INbdExport export;

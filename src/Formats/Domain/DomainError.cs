@@ -22,6 +22,6 @@ public enum DomainError
     /// <summary>The checksum does not match, because a tag was edited manually or lost.</summary>
     WrongChecksum,
 
-    /// <summary>Neither version 5 nor 4. Older ones are to be upgraded by oVirt first.</summary>
+    /// <summary>The domain version is neither 5 nor 4. oVirt must upgrade an older domain first.</summary>
     WrongVersion,
 }

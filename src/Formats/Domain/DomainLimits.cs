@@ -8,7 +8,7 @@ public static class DomainLimits
     /// <summary>The oldest version that can be read. It is never written; oVirt can upgrade such a domain in place.</summary>
     public const int OldestReadVersion = 4;
 
-    /// <summary>Fixed at vgcreate; every size of a volume is a multiple of it.</summary>
+    /// <summary>The extent size, fixed when the volume group is created. Every LV's size is a multiple of it.</summary>
     public const long ExtentBytes = 128L << 20;
 
     /// <summary>The smallest LUN that oVirt accepts, which yields 77 extents.</summary>
@@ -46,7 +46,7 @@ public static class DomainLimits
     /// <summary>The highest limit that a domain can have.</summary>
     public const long LargestDiskBytes = 64L << 40;
 
-    /// <returns>Whole extents that hold <paramref name="bytes"/>, 0 for 0.</returns>
+    /// <returns>The number of extents needed for <paramref name="bytes"/>, rounded up.</returns>
     public static long ExtentsFor(long bytes, long extentBytes = ExtentBytes)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(bytes);

@@ -13,7 +13,7 @@ namespace OvirtSpm.Formats.Domain;
 /// </remarks>
 public sealed record DomainMetadata
 {
-    /// <summary>5, or 4.</summary>
+    /// <summary>The domain format version: 5, or 4 for a read-only domain.</summary>
     public int Version { get; init; } = DomainLimits.Version;
 
     public required Guid Domain { get; init; }
@@ -39,7 +39,7 @@ public sealed record DomainMetadata
 
     public long AlignmentBytes { get; init; } = DomainLimits.AlignmentBytes;
 
-    /// <summary>512, or 4096 for a domain that oVirt cannot use.</summary>
+    /// <summary>The sector size: 512 or 4096. oVirt cannot use a block domain with 4096.</summary>
     public int BlockSize { get; init; } = 512;
 
     public string LockPolicy { get; init; } = "";

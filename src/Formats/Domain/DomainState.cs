@@ -3,7 +3,7 @@ namespace OvirtSpm.Formats.Domain;
 /// <summary>Whether a volume group is a complete domain, according to its state tags.</summary>
 public enum DomainState
 {
-    /// <summary>Neither of the two tags: not a domain.</summary>
+    /// <summary>The volume group has neither the ready nor the unready tag.</summary>
     NotADomain,
 
     /// <summary>Creation started but has not finished. The domain may be removed, but not served.</summary>

@@ -7,7 +7,9 @@ namespace OvirtSpm.Formats.Domain;
 /// <param name="Uuid">The LVM uuid with hyphens.</param>
 /// <param name="StartExtent">0 for every domain of version 2 and later.</param>
 /// <param name="ExtentCount">Extents of this physical volume.</param>
-/// <param name="MapOffset">Where its extents begin in a domain-wide count: the sum of the counts before it.</param>
+/// <param name="MapOffset">
+/// The domain-wide number of this physical volume's first extent: the sum of the extent counts of those before it.
+/// </param>
 public sealed record PhysicalVolumeEntry(string Guid, string Uuid, long StartExtent, long ExtentCount, long MapOffset)
 {
     public string Format() => string.Create(

@@ -21,7 +21,7 @@ namespace OvirtSpm.Formats.Domain;
 /// An invalid value is ignored. Of conflicting values the stricter applies, except that the larger disk limit does. <see cref="Wrong"/>
 /// lists such tags. oVirt and lvm2 preserve the tags without interpreting them.
 /// </remarks>
-/// <param name="OvercommitPercent">Null: no limit.</param>
+/// <param name="OvercommitPercent">The limit on what volumes may grow to, in percent of the pool; null for no limit.</param>
 public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long ReserveMib, int WarnPercent, EquatableList<string> Wrong)
 {
     public const string OvercommitPrefix = "SPM_OVERCOMMIT=";
@@ -49,7 +49,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
     public bool IsClosed { get; init; }
 
-    /// <summary>Whole tebibytes.</summary>
+    /// <summary>The largest virtual size of a disk, in bytes; a multiple of 1 TiB.</summary>
     public long MaxDiskBytes { get; init; } = DomainLimits.DefaultDiskLimitBytes;
 
     public static bool IsSpace(string tag) =>

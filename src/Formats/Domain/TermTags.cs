@@ -6,8 +6,8 @@ namespace OvirtSpm.Formats.Domain;
 public sealed record OpenTerm(ulong Epoch, int Host, ulong Generation);
 
 /// <summary>R35: the locations that a deposed SPM was writing to.</summary>
-/// <param name="JournalSequence">Its segment of the journal.</param>
-/// <param name="Texts">Its text in each copy of the metadata; zeros where the header was unreadable.</param>
+/// <param name="JournalSequence">The sequence number of the deposed SPM's journal segment.</param>
+/// <param name="Texts">The offset and size of the deposed SPM's text in each metadata copy; zeros where the header was unreadable.</param>
 public sealed record SparedPlaces(ulong JournalSequence, IReadOnlyList<(long OffsetBytes, long SizeBytes)> Texts);
 
 /// <summary>Volume group tags that inform later SPMs of a term that may not be over.</summary>

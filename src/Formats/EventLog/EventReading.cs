@@ -34,7 +34,7 @@ public sealed class EventReading
     /// <summary>The offset at which the newest block ends.</summary>
     public int EndBytes => Blocks is [.., var last] ? last.EndBytes : 0;
 
-    /// <param name="candidates">From <see cref="Find"/>.</param>
+    /// <param name="candidates">The intact blocks that <see cref="Find"/> returned, in any order.</param>
     public static EventReading Of(IEnumerable<EventBlock> candidates)
     {
         var counting = new SortedDictionary<ulong, EventBlock>();

@@ -5,7 +5,7 @@ public enum EntryKind
     File,
     Folder,
 
-    /// <summary>A link, a pipe, a device.</summary>
+    /// <summary>Anything else, such as a symbolic link, a pipe or a device.</summary>
     Other,
 }
 

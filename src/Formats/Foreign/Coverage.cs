@@ -3,14 +3,14 @@ namespace OvirtSpm.Formats.Foreign;
 /// <summary>Tracks which byte ranges of a disk have been received. Ranges may arrive in any order, and overlap.</summary>
 public sealed class Coverage(long sizeBytes)
 {
-    /// <summary>Start → end; disjoint, and never touching each other.</summary>
+    /// <summary>The received ranges, as start and end offsets. They neither overlap nor touch.</summary>
     readonly SortedList<long, long> runs = [];
 
     public long CoveredBytes { get; private set; }
 
     public bool IsWhole => CoveredBytes == sizeBytes;
 
-    /// <exception cref="ArgumentOutOfRangeException">Not inside the disk.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The range is not within the disk.</exception>
     public void Add(long offsetBytes, long lengthBytes)
     {
         if (offsetBytes < 0 || lengthBytes < 0 || offsetBytes > sizeBytes - lengthBytes)

@@ -8,7 +8,7 @@ public enum DiskFormat
     Raw,
     Qcow2,
 
-    /// <summary>VHD, as QEMU calls it.</summary>
+    /// <summary>VHD, which QEMU calls vpc.</summary>
     Vpc,
     Vmdk,
 }

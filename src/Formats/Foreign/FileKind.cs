@@ -58,7 +58,7 @@ sealed partial record FileKind(string Name, string Advice, DiskFormat? Format = 
         return WebPage().IsMatch(reader.ReadToEnd()) ? new("a web page", "the download returned that instead of the disk image") : null;
     }
 
-    /// <summary>HTML, XML or JSON.</summary>
+    /// <summary>Matches the start of an HTML, XML or JSON document.</summary>
     [GeneratedRegex("""^\s*(<(!doctype|!--|\?xml|html|head|body|meta|script|title|error)|\{\s*"\w+"\s*:)""", RegexOptions.IgnoreCase)]
     private static partial Regex WebPage();
 

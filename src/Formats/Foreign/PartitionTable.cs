@@ -45,7 +45,7 @@ static class PartitionTable
             var entry = start.Slice(at, Entry);
             if ((entry[0] & 0x7f) != 0 || (entry[4] == 0 && entry.IndexOfAnyExcept((byte)0) >= 0))
             {
-                return 0; // the boot sector of a file system has code there
+                return 0; // not an MBR: a file system's boot sector has code here
             }
             if (entry[4] is not (0 or Protective))
             {

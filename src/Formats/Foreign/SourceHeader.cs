@@ -7,7 +7,7 @@ namespace OvirtSpm.Formats.Foreign;
 /// </summary>
 public static class SourceHeader
 {
-    /// <summary>Why an increment is not a disk.</summary>
+    /// <summary>The message for refusing an incremental image that is given as a whole disk.</summary>
     public const string IncrementAlone =
         "it is an incremental image, which holds only the changes. 'spm volume restore' takes a full backup with its increments. " +
         "For an export, rebase it onto its base with 'qemu-img rebase -u', and flatten both with 'qemu-img convert'";
@@ -21,7 +21,10 @@ public static class SourceHeader
             : check;
     }
 
-    /// <summary>For callers that refuse a doubtful raw disk instead of warning of it.</summary>
+    /// <summary>
+    /// Returns why a file declared as raw looks like another format or is truncated, or null. For callers that refuse such a file instead
+    /// of warning.
+    /// </summary>
     public static async ValueTask<string?> WhyNotRawAsync(IImageArea area, DiskFormat format) => format != DiskFormat.Raw ? null
         : await FileKind.OfAsync(area) is { } kind ? $"it looks like {kind.Name}. If it is one, {kind.Advice}"
         : await PartitionTable.EndAsync(area) > area.SizeBytes ? "it is shorter than its partition table requires. Get the file again"

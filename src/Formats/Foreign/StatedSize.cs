@@ -6,7 +6,7 @@ namespace OvirtSpm.Formats.Foreign;
 public static class StatedSize
 {
     /// <param name="start">At least the first 8 KiB, padded with zeros.</param>
-    /// <returns>Not positive if there is none.</returns>
+    /// <returns>The size in bytes; zero or negative if the image states none.</returns>
     public static long Of(ReadOnlySpan<byte> start) =>
         start.StartsWith("QFI"u8) ? BinaryPrimitives.ReadInt64BigEndian(start[24..])
         : start.StartsWith("KDMV"u8) ? BinaryPrimitives.ReadInt64LittleEndian(start[12..]) * 512

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Formats.Foreign;
 
-/// <summary>The size that an xz file unpacks to, according to the indexes of its streams. xz verifies them when it gets there.</summary>
+/// <summary>Reads the unpacked size of an xz file from its stream indexes. The size is unverified until xz has unpacked the file.</summary>
 /// <remarks>
 /// A stream is a header of 12 bytes, its blocks, an index and a footer. Little-endian; a number has 7 bits in each byte.
 /// <code>

@@ -48,7 +48,7 @@ internal sealed class ByteBuilder
         return this;
     }
 
-    /// <param name="bytes">At most 65,535.</param>
+    /// <param name="bytes">At most 65,535 bytes, because the length is stored as a u16.</param>
     public ByteBuilder Bytes(ReadOnlySpan<byte> bytes)
     {
         U16(checked((ushort)bytes.Length));

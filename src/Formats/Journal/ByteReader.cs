@@ -20,7 +20,7 @@ internal ref struct ByteReader(ReadOnlySpan<byte> bytes)
 
     public ulong U64() => Take(8) is { IsEmpty: false } at ? BinaryPrimitives.ReadUInt64LittleEndian(at) : default;
 
-    /// <summary>A number of bytes or extents: never negative.</summary>
+    /// <summary>Reads a 64-bit count. A negative value sets <see cref="Failed"/>.</summary>
     public long Count()
     {
         var value = (long)U64();

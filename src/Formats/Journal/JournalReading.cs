@@ -20,7 +20,7 @@ public sealed record JournalReading(
     /// <summary>R35: the segment of a deposed SPM, which may still write to it and to the next one; null if there is none.</summary>
     public ulong? SparedSequence { get; init; }
 
-    /// <summary>Whether a segment with this number would take one of those two places in the ring.</summary>
+    /// <summary>Whether a segment with this sequence number would overwrite the deposed SPM's segment or the one after it.</summary>
     public bool IsSpared(JournalGeometry geometry, ulong sequence) => SparedSequence is { } spared and > 0
         && (geometry.IndexOf(sequence) == geometry.IndexOf(spared) || geometry.IndexOf(sequence) == geometry.IndexOf(spared + 1));
 
@@ -69,7 +69,7 @@ public sealed record JournalReading(
         return !headersLost && above is [var only] && only == Log?.Unsettled ? [] : above;
     }
 
-    /// <summary>No epoch at or below this one may begin to write (R22).</summary>
+    /// <summary>The highest epoch in any segment header. R22: a new SPM's epoch must exceed it.</summary>
     public ulong HighestEpoch => Segments.Max(segment => segment.Header?.Epoch ?? 0);
 
     /// <summary>The first header or block in a newer format that this release cannot interpret, if any.</summary>

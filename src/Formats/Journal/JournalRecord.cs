@@ -12,7 +12,7 @@ public abstract record JournalRecord
     /// <summary>
     /// An operation that needs several writes has started. If it is still open at a takeover, the new SPM completes it or rolls it back.
     /// </summary>
-    /// <param name="Operation">Its number in this journal.</param>
+    /// <param name="Operation">The operation's number in this journal.</param>
     /// <param name="Request">The request that started it; null if the caller gave no id.</param>
     /// <param name="FromBytes">For an extend of a raw volume, the previous size. Otherwise 0.</param>
     /// <param name="ToBytes">The absolute target size; 0 if the operation has none.</param>
@@ -30,7 +30,7 @@ public abstract record JournalRecord
     /// R6b: this block's commit allocated extents to a volume or changed its tags. Physical locations allow an exact replay.
     /// </summary>
     /// <param name="Lv">The LV's own uuid, 32 characters.</param>
-    /// <param name="BeforeExtents">0 for a new volume.</param>
+    /// <param name="BeforeExtents">The volume's previous size in extents; 0 for a new volume.</param>
     /// <param name="Tags">The volume's tags if it is new or they changed; otherwise null.</param>
     public sealed record Granted(string Name, string Lv, long BeforeExtents, ImmutableArray<GrantedRun> Runs, EquatableList<string>? Tags) : JournalRecord
     {
@@ -42,7 +42,7 @@ public abstract record JournalRecord
     }
 
     /// <summary>R6b: a volume's extents became free.</summary>
-    /// <param name="LeftExtents">0 when the volume is gone.</param>
+    /// <param name="LeftExtents">The number of extents that the volume keeps; 0 if it was deleted.</param>
     public sealed record Freed(string Name, string Lv, long LeftExtents) : JournalRecord;
 }
 

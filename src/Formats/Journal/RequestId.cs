@@ -31,7 +31,10 @@ public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
         return id.IsValid;
     }
 
-    /// <summary>The id of the next attempt. It is derived, so that a caller who repeats this id finds that attempt, too.</summary>
+    /// <summary>
+    /// The id under which a rolled-back request is retried. It is derived from this id, so a caller that repeats this id also finds the
+    /// retry.
+    /// </summary>
     public RequestId AfterRollback() => this with { Instance = new Guid(SHA256.HashData(Instance.ToByteArray()).AsSpan(0, 16)) };
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Instance:N}.{Counter}");

@@ -6,7 +6,7 @@ public interface IImageArea
     /// <summary>The size when the image was opened. Reads must stay within it.</summary>
     long SizeBytes { get; }
 
-    /// <summary>Any offset and length inside the area, aligned or not.</summary>
+    /// <summary>Reads a range within the image. The offset and length need not be aligned.</summary>
     /// <exception cref="IOException">The storage failed.</exception>
     ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer);
 }

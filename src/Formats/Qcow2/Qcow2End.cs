@@ -1,14 +1,16 @@
 namespace OvirtSpm.Formats.Qcow2;
 
 /// <summary>The end of an image: all clusters in use are below <see cref="EndOffset"/>.</summary>
-/// <param name="EndOffset">In bytes, rounded up to a cluster, so it can exceed the file size by less than one cluster.</param>
+/// <param name="EndOffset">The end in bytes, rounded up to a cluster, so it can exceed the file size by less than one cluster.</param>
 /// <param name="Reads">The number of reads needed to find the end.</param>
 /// <param name="Dirty">The image was not closed cleanly, so its refcounts were not trusted.</param>
 public sealed record ImageEnd(long EndOffset, int Reads, bool Dirty, EndMethod Method);
 
 public enum EndMethod
 {
-    /// <summary>Three reads: header, refcount table, the last refcount block.</summary>
+    /// <summary>
+    /// The end was taken from the refcounts, usually in three reads: the header, the refcount table and the last refcount block.
+    /// </summary>
     Refcounts,
 
     /// <summary>A walk of all tables, because the refcounts cannot be trusted.</summary>

@@ -36,7 +36,7 @@ public sealed record Qcow2Extensions(
         return (int)Math.Max(Math.Min(at + 8, end), header.BackingNameOffset + header.BackingNameLength);
     }
 
-    /// <param name="bytes">At least <see cref="NeededBytes"/> of them, or the whole image where it is shorter.</param>
+    /// <param name="bytes">The start of the image: at least <see cref="NeededBytes"/> bytes, or the whole image if it is shorter.</param>
     /// <exception cref="Qcow2Refused"/>
     public static Qcow2Extensions Parse(Qcow2Header header, ReadOnlySpan<byte> bytes)
     {

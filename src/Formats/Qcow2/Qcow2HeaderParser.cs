@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>Reads a header and refuses what QEMU refuses, before anything is read that the header points to.</summary>
+/// <summary>Parses and validates a qcow2 header, before anything that it points to is read.</summary>
 public static class Qcow2HeaderParser
 {
     private const uint Magic = 0x514649FB;

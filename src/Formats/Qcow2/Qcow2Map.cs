@@ -11,7 +11,9 @@ public static class Qcow2Map
     /// <exception cref="Qcow2Refused"/>
     public static IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { });
 
-    /// <summary>Whether an area holds an intact image that nothing was written to.</summary>
+    /// <summary>
+    /// Whether the area holds a qcow2 image with no snapshots and no allocated ranges. False if its header or tables are rejected.
+    /// </summary>
     public static async Task<bool> IsBlankAsync(IImageArea area)
     {
         try
@@ -86,7 +88,7 @@ public static class Qcow2Map
         }
     }
 
-    /// <summary>1, or 32 where the sub-clusters of the entry may differ.</summary>
+    /// <summary>The number of parts to map separately: 32 if the entry's subclusters may differ, otherwise 1.</summary>
     private static int Parts(Qcow2Header header, ReadOnlySpan<byte> entry) =>
         header.HasExtendedL2 && BinaryPrimitives.ReadUInt64BigEndian(entry[8..]) is not (0 or uint.MaxValue) ? Qcow2L2.SubClusters : 1;
 

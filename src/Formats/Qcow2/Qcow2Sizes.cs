@@ -1,6 +1,8 @@
 namespace OvirtSpm.Formats.Qcow2;
 
-/// <summary>The sizes that QEMU changes in an image. They are current on the storage while a guest runs.</summary>
+/// <summary>
+/// The virtual sizes recorded in an image. Unlike its other metadata, they are up to date on disk even while a guest runs.
+/// </summary>
 /// <param name="SnapshotBytes">The sum of the internal snapshots' virtual sizes and saved memory.</param>
 public sealed record Qcow2Sizes(long VirtualBytes, long SnapshotBytes)
 {

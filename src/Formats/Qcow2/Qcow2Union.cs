@@ -29,7 +29,7 @@ public static class Qcow2Union
         return end + ((more + Divide((end >> header.ClusterBits) + more, header.RefcountBlockEntries - 1)) << header.ClusterBits);
     }
 
-    /// <summary>The guest data in one image, without its backing file.</summary>
+    /// <summary>Counts the bytes of guest data in one image, excluding its backing file.</summary>
     /// <exception cref="Qcow2Refused"/>
     public static async ValueTask<long> DataBytesAsync(IImageArea image)
     {

@@ -34,8 +34,11 @@ public sealed class Qcow2Writer
     /// <inheritdoc cref="Qcow2Extensions.IsIncrement"/>
     public bool IsIncrement { get; init; }
 
-    /// <summary>Turns the first cluster of such an image back into what was written, after <c>qemu-img rebase -u</c>.</summary>
-    /// <remarks>That command adds a backing file, optional fields and extensions. Every field that locates data is kept as it is.</remarks>
+    /// <summary>Restores the first cluster to what this writer produced, undoing <c>qemu-img rebase -u</c>.</summary>
+    /// <remarks>
+    /// A rebase adds a backing file name, optional fields and extensions, which are cleared here. The fields that locate data are not
+    /// changed.
+    /// </remarks>
     public static void RestoreHeader(Span<byte> cluster, bool isIncrement)
     {
         cluster[8..20].Clear();
@@ -44,7 +47,7 @@ public sealed class Qcow2Writer
         BinaryPrimitives.WriteUInt32BigEndian(cluster[HeaderBytes..], isIncrement ? Qcow2Extensions.Increment : 0);
     }
 
-    /// <param name="offsetBytes">Must be cluster-aligned, and beyond all earlier writes.</param>
+    /// <param name="offsetBytes">The offset in the virtual disk. It must be cluster-aligned, and beyond all earlier writes.</param>
     /// <param name="data">Whole clusters, except at the end of the disk.</param>
     public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
     {

@@ -10,10 +10,12 @@ namespace OvirtSpm.Formats.Sizes;
 /// <param name="BytesPerSecond">The guest's write rate; 0 if not measured yet.</param>
 /// <param name="Latency">The latency of the slowest recent extend; zero if there was none.</param>
 /// <param name="Factor">The safety factor.</param>
-/// <param name="AwaitedBytes">What the guest may write while an extend is pending, times the factor.</param>
+/// <param name="AwaitedBytes">
+/// The bytes that the guest writes while an extend is pending, times the factor, capped at the maximum chunk.
+/// </param>
 /// <param name="WatermarkBytes">Free space at which an extend is requested; headroom raises it after the chunk is calculated.</param>
 /// <param name="Span">For how long a chunk should last.</param>
-/// <param name="LastingBytes">What the guest writes in that time.</param>
+/// <param name="LastingBytes">The bytes that the guest writes during <paramref name="Span"/>, capped at the maximum chunk.</param>
 /// <param name="ChunkBytes">What one extend adds.</param>
 public readonly record struct GrowthArithmetic(
     double BytesPerSecond, TimeSpan Latency, int Factor, long AwaitedBytes, long MinimumWatermarkBytes, long WatermarkBytes,

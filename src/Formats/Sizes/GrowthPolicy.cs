@@ -63,7 +63,9 @@ public sealed record GrowthPolicy(
     private const double HighestRate = 1L << 40;
     private static readonly TimeSpan LongestLatency = TimeSpan.FromMinutes(1);
 
-    /// <summary>The LV of a new thin volume: no larger than the disk itself needs.</summary>
+    /// <summary>
+    /// The LV size of a new thin volume: the smaller of the initial size and the capacity, rounded up to at least one extent.
+    /// </summary>
     public long Initial(long capacityBytes) =>
         Math.Max(ExtentBytes, CowSizes.RoundUp(Math.Min(InitialBytes, capacityBytes), ExtentBytes));
 
@@ -74,7 +76,7 @@ public sealed record GrowthPolicy(
     /// <param name="sizeBytes">The LV's current size.</param>
     /// <param name="maximumBytes">The size limit, such as <see cref="CowSizes.MaximumBytes"/>.</param>
     /// <param name="bytesPerSecond">The measured write rate. 0, a negative value or NaN means unknown.</param>
-    /// <param name="latency">Measured time from event to usable space, a high percentile; zero when unknown.</param>
+    /// <param name="latency">The measured time from a threshold event until the new space is usable; zero if unknown.</param>
     /// <param name="writtenBytes">How far the guest has written or wants to write; 0 when unknown.</param>
     /// <returns>The next size, even if the volume still has room; the caller decides when to request it.</returns>
     public GrowthStep Next(
@@ -104,7 +106,7 @@ public sealed record GrowthPolicy(
         var threshold = ThresholdBytes(sizeBytes, ceiling, bytesPerSecond, latency, headroomBytes);
         return (
             Next(sizeBytes, ceiling, bytesPerSecond, latency, writtenBytes, headroomBytes).TargetBytes,
-            // A disk that is merely full stays below this threshold.
+            // Keep the threshold within the last 1/32, so that a full but unfragmented image does not trigger an extend.
             isBeyond && threshold is { } usual ? Math.Max(usual, sizeBytes - (sizeBytes / 32)) : threshold);
     }
 
@@ -125,7 +127,7 @@ public sealed record GrowthPolicy(
             CowSizes.RoundUp(Math.Max(Math.Max(MinimumChunkBytes, lasting), watermark), ExtentBytes));
     }
 
-    /// <summary>At least 1: a threshold of 0 means "none" to QEMU.</summary>
+    /// <summary>The write threshold, or null at the maximum size. It is at least 1, because 0 disables the threshold in QEMU.</summary>
     private static long? Threshold(long size, long maximum, long watermark) => size >= maximum ? null : Math.Max(1, size - watermark);
 
     private static double Rate(double bytesPerSecond) => double.IsNaN(bytesPerSecond) ? 0 : Math.Clamp(bytesPerSecond, 0, HighestRate);

@@ -26,7 +26,7 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>A running total of the space allocated to guests. Null on storage where guests allocate without extend requests.</summary>
     public long? GuestBytes { get; init; }
 
-    /// <summary>A volume is being created, merged or removed.</summary>
+    /// <summary>A journaled operation, such as a creation, merge or removal, is in progress. Set only for file domains.</summary>
     public bool IsChanging { get; init; }
 
     public long AllocatedBytes => SizeBytes - FreeBytes - UnseenBytes;

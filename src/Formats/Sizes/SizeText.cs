@@ -11,7 +11,6 @@ public static class SizeText
     private const int LongestText = 32;
     private const string Units = "KMGT";
 
-    /// <param name="text">What was typed.</param>
     /// <param name="maximumBytes">The largest size allowed here.</param>
     /// <param name="bytes">0 unless the result is <see cref="SizeError.None"/>.</param>
     public static SizeError TryParse(string? text, long maximumBytes, out long bytes)

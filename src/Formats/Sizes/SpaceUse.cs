@@ -1,6 +1,6 @@
 namespace OvirtSpm.Formats.Sizes;
 
-/// <summary>The purpose of an allocation. As space runs out, they are refused in this order.</summary>
+/// <summary>The purpose of an allocation. As space runs out, allocations are refused in the order of these members.</summary>
 public enum SpaceUse
 {
     /// <summary>R46: merges, moves, drains, trims and backups. They leave the reserve, or a margin if none is set.</summary>

@@ -15,7 +15,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// 104 64B name                 168 64B creator                 232.. ignored, so that the record can grow
 /// </code>
 /// </remarks>
-/// <param name="Number">1 to <see cref="Most"/>.</param>
+/// <param name="Number">The grant's number, 1 to <see cref="Most"/>.</param>
 /// <param name="Role">Null if the grant was revoked. A record with an unknown role does not parse.</param>
 /// <param name="Secret">The SHA-256 of the secret, as 64 hexadecimal digits.</param>
 /// <param name="By">The name of the grant's creator.</param>

@@ -15,13 +15,13 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// </code>
 /// R28: used only if its generation is the lease's, see <see cref="HostRecordPair.Reading"/>. R19: the timeouts enter every wait.
 /// </remarks>
-/// <param name="Host">1 to 250.</param>
+/// <param name="Host">The host id, 1 to 250.</param>
 /// <param name="Generation">The generation of the host id that this record belongs to.</param>
 /// <param name="Sequence">Counts the records this host id has written.</param>
 /// <param name="MachineId">Identifies the machine independently of its name.</param>
 /// <param name="BootId">Identifies the machine's boot.</param>
 /// <param name="Name">The node's name, at most 64 bytes.</param>
-/// <param name="Url">The URL of its API, at most 192 bytes; empty if it has none.</param>
+/// <param name="Url">The URL of the node's API, at most 192 bytes; empty if it has none.</param>
 /// <param name="Build">Version of the program, at most 64 bytes.</param>
 /// <param name="Preference">0 to 100. The eligible host with the highest value should be SPM.</param>
 /// <param name="Maintenance">The host should not be SPM. Like the preference, this is advisory; only the lease grants the role.</param>

@@ -33,8 +33,8 @@ public sealed record HostRecordPair(int Host, HostRecord? First, RecordError Fir
     }
 
     /// <summary>Reads the records of all hosts; host h is at index h − 1.</summary>
-    /// <param name="first">The first region, at least <see cref="SpmLayout.HostRecordBytes"/>.</param>
-    /// <param name="second">The second region, likewise.</param>
+    /// <param name="first">The region of the first copies, at least <see cref="SpmLayout.HostRecordBytes"/> long.</param>
+    /// <param name="second">The region of the second copies, at least <see cref="SpmLayout.HostRecordBytes"/> long.</param>
     public static HostRecordPair[] ReadAll(SpmLayout layout, Guid pool, ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         var pairs = new HostRecordPair[SpmLayout.Hosts];

@@ -14,7 +14,7 @@ internal static class HostSectorHeader
         SectorSeal.WriteUuid(sector, 48, machine);
     }
 
-    /// <summary>Checks the seal, and that the record names the host whose sector it was read from.</summary>
+    /// <summary>Checks the magic, checksum, version and pool, and that the record names the host whose sector it was read from.</summary>
     public static RecordError Check(ReadOnlySpan<byte> sector, ulong magic, uint version, Guid pool, int host, int hostOffset) =>
         SectorSeal.Check(sector, magic, version, pool) is not RecordError.None and var error ? error
         : BinaryPrimitives.ReadUInt16LittleEndian(sector[hostOffset..]) == host ? RecordError.None : RecordError.OtherPlace;

@@ -18,16 +18,16 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// </code>
 /// R28 applies as for host records.
 /// </remarks>
-/// <param name="Host">1 to 250.</param>
+/// <param name="Host">The host id, 1 to 250.</param>
 /// <param name="IsClosed">The membership is revoked: other hosts reject this key.</param>
 /// <param name="Key">The SHA-256 of the node's public key, as 64 hexadecimal digits.</param>
-/// <param name="NextKey">The hash of the key that it is rotating to; empty if there is none.</param>
+/// <param name="NextKey">The hash of the key that the node is rotating to; empty if there is none.</param>
 /// <param name="Address">The messaging IP address or host name; empty if the host accepts no messages.</param>
-/// <param name="SpeaksTls">Its API supports TLS, so other hosts connect to it only that way.</param>
-/// <param name="RefusesPlain">It answers other machines over TLS only.</param>
-/// <param name="Reached">How many other hosts it reaches over the network, as far as it knows.</param>
-/// <param name="SparesDeposed">R36: its release follows the rules of quick takeover.</param>
-/// <param name="FollowsStorageChanges">R41: its release knows the domain's rules, and follows LUNs that change online.</param>
+/// <param name="SpeaksTls">The host's API supports TLS, so other hosts connect to it only that way.</param>
+/// <param name="RefusesPlain">The host answers other machines only over TLS.</param>
+/// <param name="Reached">The number of other hosts that this host reports it can reach over the network.</param>
+/// <param name="SparesDeposed">R36: the host's release follows the rules of quick takeover.</param>
+/// <param name="FollowsStorageChanges">R41: the host's release knows the domain's rules, and handles online changes to its LUNs.</param>
 public sealed record MemberRecord(
     Guid Pool, int Host, ulong Generation, ulong Sequence, Guid MachineId, string Key, string Address, int Port, int Reached = 0,
     bool IsClosed = false, string NextKey = "", bool SpeaksTls = false, bool RefusesPlain = false, bool SparesDeposed = false,
@@ -37,7 +37,7 @@ public sealed record MemberRecord(
     public const uint Version = 1;
     public const int MostAddressBytes = 64;
 
-    /// <summary>R45: its devices cover a volume that grows beyond its nominal size.</summary>
+    /// <summary>R45: the host can map a volume that grows beyond its nominal size.</summary>
     public bool MapsOversized { get; init; }
 
     private const uint OversizedFlag = 64;

@@ -9,8 +9,8 @@ public enum RegionKind : uint
     Journal = 4,
 }
 
-/// <param name="OffsetBytes">From the start of the LV, a multiple of 4096.</param>
-/// <param name="SizeBytes">A multiple of 4096.</param>
+/// <param name="OffsetBytes">The offset from the start of the <c>spm</c> volume, a multiple of 4096.</param>
+/// <param name="SizeBytes">The region's size, a multiple of 4096.</param>
 public readonly record struct Region(long OffsetBytes, long SizeBytes)
 {
     public long EndBytes => OffsetBytes + SizeBytes;

@@ -1,5 +1,5 @@
 namespace OvirtSpm.Formats.SpmVolume;
 
 /// <summary>Bytes to be written to the LV <c>spm</c>, whole sectors.</summary>
-/// <param name="OffsetBytes">From the start of the LV.</param>
+/// <param name="OffsetBytes">The offset from the start of the <c>spm</c> volume.</param>
 public sealed record SectorWrite(long OffsetBytes, byte[] Bytes);

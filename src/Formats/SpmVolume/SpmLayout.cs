@@ -33,10 +33,12 @@ public sealed record SpmLayout
     /// <summary>The second superblock, so that one corrupt sector cannot make the domain unreadable.</summary>
     public const long SuperblockCopyOffsetBytes = 64L << 10;
 
-    /// <summary>See <see cref="TermRecord"/>. Not in the superblock: every domain has this space unused.</summary>
+    /// <summary>
+    /// The offset of the <see cref="TermRecord"/>. It is not listed in the superblock, because older domains have the same space unused.
+    /// </summary>
     public const long TermOffsetBytes = 3L << 20;
 
-    /// <summary>Host ids 1 to this have a record and a map.</summary>
+    /// <summary>The number of host ids that have room for a host record and an activation map.</summary>
     public const int Hosts = DomainLimits.MaximumHostId;
 
     private const long MiB = 1L << 20;
@@ -93,24 +95,24 @@ public sealed record SpmLayout
     public static SpmLayout Create(int sectorSize) => new(
         sectorSize, new Region(1 * MiB, MiB), new Region(2 * MiB, MiB), new Region(4 * MiB, 2 * MiB), new Region(16 * MiB, 96 * MiB));
 
-    /// <param name="copy">0 or 1.</param>
+    /// <param name="copy">Which copy of the record: 0 or 1.</param>
     public long HostRecordOffsetBytes(int host, int copy)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)copy, 1u);
         return (copy == 0 ? HostRecordsFirst : HostRecordsSecond).OffsetBytes + (long)(Checked(host) - 1) * SectorSize;
     }
 
-    /// <param name="copy">0 or 1.</param>
+    /// <param name="copy">Which copy of the record: 0 or 1.</param>
     public long MemberRecordOffsetBytes(int host, int copy)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan((uint)copy, 1u);
         return MemberRecords.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
     }
 
-    /// <param name="copy">0 or 1.</param>
+    /// <param name="copy">Which copy of the record: 0 or 1.</param>
     public long DecisionOffsetBytes(int host, int copy) => Decisions.OffsetBytes + copy * MiB + (long)(Checked(host) - 1) * SectorSize;
 
-    /// <param name="part">0, or 1 on 512-byte sectors.</param>
+    /// <param name="part">The sector within the host's map: 0 or 1 with 512-byte sectors, otherwise 0.</param>
     public long MapOffsetBytes(int host, int part)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((uint)part, (uint)MapParts);

@@ -4,8 +4,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 public static class SpmVolumeCreation
 {
     /// <summary>
-    /// In this order, each durable before the next: the host records' regions zeroed, an empty map for every host id, the second
-    /// superblock, the first superblock.
+    /// Returns the writes that format the volume, each of which must be durable before the next: zeroed host records, an empty map for
+    /// every host id, the second superblock, and the first.
     /// </summary>
     /// <remarks>
     /// The superblock comes last, so a reader that finds it can rely on the rest. Every host id gets a map, because R11 treats a missing

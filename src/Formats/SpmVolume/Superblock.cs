@@ -6,17 +6,17 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <remarks>
 /// Little-endian, one sector, UUIDs as in RFC 9562.
 /// <code>
-///  0 u64 magic "SPMSUPR\n"   8 u32 version 1          12 u32 CRC-32C of the sector
+///  0 u64 magic "SPMSUPR" LF   8 u32 version 1          12 u32 CRC-32C of the sector
 /// 16 u32 incompatible flags   20 u32 compatible flags   24 u32 sector size   28 u32 number of regions
 /// 32 16B pool uuid            48 16B domain uuid        64..127 zero
 /// 128 regions, 32 bytes each, at most 12:  0 u32 kind   4 u32 zero   8 u64 offset   16 u64 size   24 u64 zero
 /// 512.. zero
 /// </code>
 /// An unknown incompatible flag rejects the domain, because it protects data that this release would destroy. Unknown compatible flags and
-/// region kinds are ignored, and need not be preserved because this sector is written only once.
+/// region kinds are ignored and not preserved. After creation, only a repair writes this sector.
 /// </remarks>
 /// <param name="Pool">The pool's UUID, which every other record in this volume repeats.</param>
-/// <param name="Domain">The domain, and the name of the volume group.</param>
+/// <param name="Domain">The domain's UUID, which is also the name of its volume group.</param>
 public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
 {
     public const ulong Magic = 0x0A525055534D5053;

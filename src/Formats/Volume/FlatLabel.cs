@@ -5,10 +5,14 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>A flat volume is never part of a chain. Its manager's QEMU resizes the image and keeps snapshots inside it.</summary>
-/// <remarks><code>
-/// SPM_FLAT=0000021474836480    the sum of the virtual sizes of its internal snapshots; fixed width, so that an update always fits
-/// </code></remarks>
+/// <summary>
+/// The slot key that marks a flat volume, which is never part of a chain. Another manager's QEMU resizes its image and keeps snapshots
+/// inside it.
+/// </summary>
+/// <remarks>
+/// The key has the form <c>SPM_FLAT=0000021474836480</c>. Its value is the sum of the internal snapshots' virtual sizes and saved memory,
+/// at a fixed width so that an update always fits.
+/// </remarks>
 public static class FlatLabel
 {
     private const string Key = "SPM_FLAT";
@@ -26,7 +30,9 @@ public static class FlatLabel
             ? slot.CapacityBytes + Math.Min(snapshotBytes, Math.Max(0, DomainLimits.LargestDiskBytes - slot.CapacityBytes))
             : slot.CapacityBytes;
 
-    /// <summary>The record of a flat volume whose image has these sizes. A rollback can make the disk smaller.</summary>
+    /// <summary>
+    /// Updates a flat volume's slot to the sizes read from its image, if they are valid. A rollback can make the disk smaller.
+    /// </summary>
     public static VolumeSlot Following(this VolumeSlot slot, Qcow2Sizes? image) =>
         image is { VirtualBytes: > 0 and <= DomainLimits.LargestDiskBytes }
             ? slot.AsFlat(image.SnapshotBytes) with { CapacityBytes = CowSizes.RoundCapacity(image.VirtualBytes, isFlat: true) } : slot;

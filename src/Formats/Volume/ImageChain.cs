@@ -59,7 +59,7 @@ public abstract record ImageChain
         }
     }
 
-    /// <summary>The volumes whose slot or tag names this one as their parent.</summary>
+    /// <summary>The volumes whose parent is this one, according to their slot or, without a valid slot, their tag.</summary>
     /// <remarks>A volume that has children is read-only. VOLTYPE in its own slot does not decide that: a crash may leave it wrong.</remarks>
     public static ImmutableArray<VolumeInfo> ChildrenOf(Guid volume, IEnumerable<VolumeInfo> volumes) =>
         [.. volumes.Where(other => volume != Guid.Empty && other.Parent == volume)];

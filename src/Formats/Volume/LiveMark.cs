@@ -41,7 +41,7 @@ public enum LiveKind
 /// <param name="Operation">A random id, stored as 16 hexadecimal digits.</param>
 public sealed record LiveMark(LiveKind Kind, int Host, ulong Operation, string Text = "")
 {
-    /// <summary>The text of a departure or an arrival whose snapshots are deleted if the volume is.</summary>
+    /// <summary>The text of a departure or arrival mark if deleting the volume must also delete its snapshots.</summary>
     public const string WithSnapshots = "chain";
 
     private const string Key = "SPM_LIVE";

@@ -12,7 +12,9 @@ public static class MoveLabel
 
     public static RequestId? Departure(this VolumeSlot slot) => RequestId.TryParse(slot.Other(Key), out var id) ? id : null;
 
-    /// <summary>The line is left out if a long description leaves no room for it. An interrupted move then needs an operator.</summary>
+    /// <summary>
+    /// Sets the <c>SPM_MOVE</c> line, unless a long description leaves no room for it. An interrupted move then needs an operator.
+    /// </summary>
     public static VolumeSlot WithDeparture(this VolumeSlot slot, RequestId? id)
     {
         var labeled = slot.WithOther(Key, id?.ToString());

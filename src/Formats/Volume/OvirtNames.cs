@@ -14,7 +14,10 @@ public static class OvirtNames
     /// <summary>A longer description could leave no room in the top's slot for the marks of a snapshot.</summary>
     private const int LongestInheritedBytes = 100;
 
-    /// <summary>Sets <see cref="VolumeInfo.ImpliedDescription"/>. A top needs only its chain; a lower layer, its whole image.</summary>
+    /// <summary>
+    /// Sets <see cref="VolumeInfo.ImpliedDescription"/>. To name a top volume, the list must contain its chain; to name a lower layer, its
+    /// whole image.
+    /// </summary>
     public static ImmutableArray<VolumeInfo> Apply(ImmutableArray<VolumeInfo> volumes)
     {
         var images = volumes.Where(IsNamedByOvirt).Select(volume => volume.Slot!.Image).ToHashSet();
@@ -58,7 +61,7 @@ public static class OvirtNames
             implied[top.Uuid] = Encoding.UTF8.GetByteCount(uppermost.Description) <= LongestInheritedBytes ? uppermost.Description
                 : DiskAlias.Rename("""{"DiskAlias":"","DiskDescription":""}""", alias);
         }
-        // The uppermost of oVirt's layers keeps its name under a manual overlay that has another one.
+        // The highest layer named by oVirt keeps its alias if it is the top, or if an overlay above it has a different alias.
         var ovirts = named.FindAll(IsNamedByOvirt);
         var keepsName = ovirts is [var first, ..] && (first == top || first.Slot!.Alias != alias);
         foreach (var layer in ovirts.Skip(keepsName ? 1 : 0))

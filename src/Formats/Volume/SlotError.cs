@@ -8,7 +8,7 @@ public enum SlotError
     /// <summary>Fewer than 512 bytes were given.</summary>
     WrongLength,
 
-    /// <summary>All bytes zero: never used.</summary>
+    /// <summary>The text is all zeros: never written, or wiped.</summary>
     Empty,
 
     /// <summary>The mark that oVirt leaves in some slots of deleted volumes.</summary>

@@ -17,7 +17,9 @@ public static class SlotGeometry
     /// <summary>Slot 0 is reserved.</summary>
     public const int FirstSlot = 1;
 
-    /// <summary>2048 − 1 − 100: every volume needs a lease slot as well.</summary>
+    /// <summary>
+    /// The highest slot number, 1947. Each volume also needs one of the 2048 lease slots, of which the first 100 are reserved.
+    /// </summary>
     public const int LastSlot = DomainLimits.LeaseSlots - 1 - DomainLimits.ReservedLeaseSlots;
 
     /// <summary>The most volumes a version 5 domain holds.</summary>

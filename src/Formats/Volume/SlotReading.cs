@@ -39,7 +39,7 @@ public sealed record SlotReading(
     int Number, VolumeSlot? Slot, SlotError Error, string Key, SlotAgreement Agreement, SlotRecord? Record, RecordError RecordError)
 {
     /// <param name="number">Which slot the bytes were read from.</param>
-    /// <param name="bytes">From the start of the slot; 512 bytes are enough for the text, 1024 for the record, a whole slot is fine.</param>
+    /// <param name="bytes">The bytes from the start of the slot: at least 512 for the text, or 1024 to include the record.</param>
     /// <param name="domain">The domain that was read.</param>
     /// <param name="version">The domain's version: in version 4 another slot follows the text, not a record.</param>
     public static SlotReading Read(int number, ReadOnlySpan<byte> bytes, Guid domain, int version = DomainLimits.Version)

@@ -9,7 +9,7 @@ public static class VolumeCatalogue
     /// <param name="domain">The domain's UUID.</param>
     /// <param name="volumes">Every LV of the group. Special volumes are skipped.</param>
     /// <param name="readSlot">Returns the parsed slot with a given number, or null if it could not be read.</param>
-    /// <returns>In the order of <paramref name="volumes"/>.</returns>
+    /// <returns>The volumes, in the order of <paramref name="volumes"/>.</returns>
     public static ImmutableArray<VolumeInfo> Join(Guid domain, IEnumerable<VolumeFacts> volumes, Func<int, SlotReading?> readSlot)
     {
         var parsed = volumes

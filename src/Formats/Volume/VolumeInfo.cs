@@ -1,9 +1,6 @@
 namespace OvirtSpm.Formats.Volume;
 
 /// <summary>One LV as the volume group describes it; plain values, so that this library needs to know nothing of LVM.</summary>
-/// <param name="Name">LV name.</param>
-/// <param name="Tags">Its tags.</param>
-/// <param name="SizeBytes">Its size.</param>
 public sealed record VolumeFacts(string Name, IReadOnlyCollection<string> Tags, long SizeBytes);
 
 /// <summary>A volume's tags and slot, and any inconsistencies between them.</summary>
@@ -16,7 +13,9 @@ public sealed record VolumeFacts(string Name, IReadOnlyCollection<string> Tags, 
 public sealed record VolumeInfo(
     string Name, Guid Uuid, long AllocatedBytes, VolumeTags Tags, VolumeSlot? Slot, EquatableList<VolumeProblem> Problems)
 {
-    /// <summary>What the slot would hold if ovirt-spm had taken the disk's snapshots; see <see cref="OvirtNames"/>.</summary>
+    /// <summary>
+    /// The description that the slot would have if ovirt-spm had taken the disk's snapshots, or null; see <see cref="OvirtNames"/>.
+    /// </summary>
     public string? ImpliedDescription { get; init; }
 
     public string? Alias => ImpliedDescription is { } implied ? DiskAlias.Of(implied) : Slot?.Alias;

@@ -66,6 +66,5 @@ public enum VolumeProblemKind
     NoFile,
 }
 
-/// <param name="Kind">The kind of problem.</param>
 /// <param name="Text">The problem and its remedy, for the operator.</param>
 public sealed record VolumeProblem(VolumeProblemKind Kind, string Text);

@@ -8,10 +8,10 @@ public enum RemovalMark
 {
     None,
 
-    /// <summary>To be removed; its extents may be freed when no host can write to them (R10).</summary>
+    /// <summary>The volume is to be removed. Its extents may be freed once no host's activation map lists it (R10).</summary>
     Remove,
 
-    /// <summary>To be overwritten with zeros first.</summary>
+    /// <summary>The volume is to be overwritten with zeros, then removed.</summary>
     ZeroThenRemove,
 }
 

@@ -17,7 +17,7 @@ public sealed record XleasesHeader(string Lockspace, long ModifiedSeconds, bool 
     private const int VersionOffset = 5, LockspaceOffset = 10, LockspaceBytes = 48, ModifiedOffset = 59, ModifiedDigits = 10, UpdatingOffset = 70;
     private const long LargestTime = 9_999_999_999;
 
-    /// <param name="bytes">512 bytes.</param>
+    /// <param name="bytes">The start of the index, at least 512 bytes.</param>
     /// <param name="lockspace">The expected lockspace. Another domain's index is rejected.</param>
     /// <param name="header">Null unless the result is None or <see cref="XleasesError.Updating"/>.</param>
     public static XleasesError TryParse(ReadOnlySpan<byte> bytes, string lockspace, out XleasesHeader? header)
@@ -54,7 +54,7 @@ public sealed record XleasesHeader(string Lockspace, long ModifiedSeconds, bool 
         return header.IsUpdating ? XleasesError.Updating : XleasesError.None;
     }
 
-    /// <exception cref="ArgumentException">The lockspace does not fit.</exception>
+    /// <exception cref="ArgumentException">The lockspace name is too long or has invalid characters.</exception>
     public void Format(Span<byte> target)
     {
         target = target[..XleasesLayout.HeaderBytes];

@@ -46,7 +46,7 @@ public sealed record XleasesRecord(string Name, long OffsetBytes, bool IsUpdatin
         return XleasesError.None;
     }
 
-    /// <exception cref="ArgumentException">The name does not fit.</exception>
+    /// <exception cref="ArgumentException">The lease name is too long or has invalid characters.</exception>
     public void Format(Span<byte> target)
     {
         target = target[..XleasesLayout.RecordBytes];

@@ -18,7 +18,7 @@ enum AttachmentState
 }
 
 /// <summary>One use of one disk on this host. It is recorded before the disk is activated, and removed after it is deactivated.</summary>
-/// <param name="Disk">See <see cref="DiskLookup.IdOf"/>.</param>
+/// <param name="Disk">The disk's identity, usually its image UUID; see <see cref="DiskLookup.IdOf"/>.</param>
 /// <param name="Volume">The disk's top volume when it was last checked.</param>
 /// <param name="Guest">Where the guest is watched: a QMP socket or a <see cref="LibvirtAddress"/>; empty for none.</param>
 sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState State)
@@ -37,7 +37,7 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>Id of the host at the other end of a migration.</summary>
     public int? Peer { get; init; }
 
-    /// <summary>QEMU was seen to take part in that migration.</summary>
+    /// <summary>The guest's QEMU is known to take part in the migration with <see cref="Peer"/>.</summary>
     public bool IsMigrating { get; init; }
 
     /// <summary>The guest has exited, so the disk is detached as soon as possible.</summary>

@@ -27,7 +27,7 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
     /// <returns>The attachment's current state; null if it was removed or replaced, as when its guest restarts.</returns>
     public Attachment? Current(Attachment earlier) => All.Find(one => one.Start == earlier.Start);
 
-    /// <exception cref="IOException">Nothing was recorded.</exception>
+    /// <exception cref="IOException">The file could not be written, and the list is unchanged.</exception>
     public void Put(Attachment attachment) => Change(list => list.RemoveAll(other => other.Key == attachment.Key).Add(Logged(attachment)));
 
     /// <summary>Updates those of the attachments that still exist, in one write.</summary>

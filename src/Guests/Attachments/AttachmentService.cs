@@ -2,7 +2,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 
-/// <param name="Guest">As in <see cref="Attachment"/>.</param>
+/// <param name="Guest">Where the guest is watched: a QMP socket or a <see cref="LibvirtAddress"/>; empty for none.</param>
 sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 {
     public string? GuestName { get; init; }
@@ -43,7 +43,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     /// <summary>Waits until no task is changing the chains of these disks, and returns the pool's volumes.</summary>
     /// <param name="ids">UUIDs of images or volumes.</param>
-    /// <param name="toWrite">R38: a silent host whose task blocks a disk is fenced.</param>
+    /// <param name="toWrite">The disks are needed for writing, so try to fence a silent host whose task blocks one of them (R38).</param>
     public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids, bool toWrite)
     {
         HashSet<int> tried = [];
@@ -71,7 +71,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <param name="chain">The top first.</param>
+    /// <param name="chain">The disk's volumes, from the top down.</param>
     public async Task<Attachment> AttachAsync(AttachOrder order, IReadOnlyList<VolumeInfo> chain)
     {
         var top = chain[0];
@@ -147,7 +147,9 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
-    /// <summary>In a directory the node cannot hold or fail requests. QEMU's locks keep a second writer out (F2).</summary>
+    /// <summary>
+    /// Whether this is a file domain. There the node cannot hold or fail guest I/O, and QEMU's locks keep a second writer out (F2).
+    /// </summary>
     public bool IsFile => host.Volumes.AreFiles;
 
     public Refusal InUse(string message) =>

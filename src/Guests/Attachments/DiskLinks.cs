@@ -11,7 +11,9 @@ namespace OvirtSpm.Guests.Attachments;
 /// </code>
 /// </remarks>
 /// <param name="folder">The directory's path in guest configurations.</param>
-/// <param name="store">Its real, persistent location. It may contain users' files, which a reboot would lose in <c>/run</c>.</param>
+/// <param name="store">
+/// The directory's real, persistent location. It may contain users' files, which a reboot would lose in <c>/run</c>.
+/// </param>
 sealed partial class DiskLinks(string folder, string store)
 {
     const string Draft = ".draft";
@@ -30,7 +32,9 @@ sealed partial class DiskLinks(string folder, string store)
     public static string NameOf(Guid disk, VolumeInfo volume) =>
         $"{Unsafe().Replace(string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64)), "_")}.{disk}";
 
-    /// <returns>Null for a name that is neither of the two forms.</returns>
+    /// <returns>
+    /// The UUID in a link name, and whether the name is a disk's (NAME.UUID) or a volume's (UUID); null if it is neither.
+    /// </returns>
     public static (Guid Id, bool IsDisk)? Parse(string name) =>
         name.Length >= 36 && Guid.TryParseExact(name[^36..], "D", out var id) && (name.Length == 36 || name[^37] == '.')
             ? (id, name.Length > 36) : null;
@@ -39,7 +43,10 @@ sealed partial class DiskLinks(string folder, string store)
 
     public bool Contains(string path) => Path.GetDirectoryName(path) == folder;
 
-    /// <summary>A file that libvirt has created here, such as an external snapshot. Its name may look like a disk's.</summary>
+    /// <summary>
+    /// Whether the path is a file that another program created in this directory, such as libvirt's external snapshot. Its name may look
+    /// like a disk's.
+    /// </summary>
     public bool IsForeign(string path) => Contains(path) && !IsOurs(new FileInfo(path));
 
     /// <summary>Returns the target of one of these links, or any other path unchanged.</summary>

@@ -10,8 +10,8 @@ static class DiskLookup
     public static Guid IdOf(VolumeInfo volume, IReadOnlyList<VolumeInfo> all) =>
         volume.Slot is { } slot && TopsOf(slot.Image, all) is [var top] && top.Uuid == volume.Uuid ? slot.Image : volume.Uuid;
 
-    /// <param name="reference">As for a volume, or the UUID of an image.</param>
-    /// <exception cref="Refusal">It is unknown or ambiguous.</exception>
+    /// <param name="reference">A volume's UUID, UUID prefix or alias, or the UUID of an image.</param>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public static VolumeInfo Find(string reference, IReadOnlyList<VolumeInfo> all) =>
         (Guid.TryParseExact(reference.Trim(), "D", out var image) ? TopsOf(image, all) : []) switch
         {

@@ -35,7 +35,7 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
         {
             var isUnused = one.IsLibvirt ? libvirt.HasExited(one)
                 : one.Peer is null && (HasExited(one.Guest) || hostStops.Value);
-            // Other guests may have a reader's volume open.
+            // Skip the open check for a libvirt reader, because other guests may have the same volume open.
             if (isUnused && (one is { IsLibvirt: true, State: AttachmentState.Reader } || !await host.Volumes.IsOpenAsync(one.Volume)))
             {
                 disks.List.Update([one], idle => idle with { HasEnded = true });

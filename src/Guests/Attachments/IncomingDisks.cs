@@ -5,7 +5,8 @@ namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>G4 for attachments, on the destination of a migration: claims a guest's disks when it arrives or first writes.</summary>
 /// <remarks>
-/// These are the only usable triggers: libvirt runs no hook at the switchover, and QEMU may write before it resumes the guest.
+/// The guest's arrival and its first write are the only usable triggers: libvirt runs no hook at the switchover, and QEMU may write before
+/// it resumes the guest.
 /// </remarks>
 sealed class IncomingDisks(AttachmentService disks)
 {

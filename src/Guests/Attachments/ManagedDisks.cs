@@ -211,7 +211,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 await disks.DetachAsync(one);
                 continue;
             }
-            // Report InUse only once the guest has fully arrived: only that refusal reason makes the source cut off its own QEMU.
+            // Report InUse only if no migration is in progress here, because that reason makes a migration source cut off its own QEMU.
             var isSettled = one.Peer is null && await disks.PhaseAsync(one) is MigrationPhase.Arrived or MigrationPhase.None;
             throw new Refusal(RefusalCode.Conflict, $"{one.User} is using it there. Stop or migrate that guest first.")
             {

@@ -99,7 +99,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         }
     }
 
-    /// <summary>Runs until no disk of the guest is expected elsewhere.</summary>
+    /// <summary>Follows an outgoing migration until none of the guest's disks is still being handed over.</summary>
     public async Task FollowAsync(string guest)
     {
         long? yieldedAt = null;

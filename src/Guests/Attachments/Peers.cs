@@ -10,7 +10,7 @@ sealed class Peers(LiveHost host)
     public async Task<int?> WriterAsync(Guid volume) =>
         (await host.Volumes.OtherUsersAsync(volume)).Where(user => user.Writes).Select(user => (int?)user.Host).FirstOrDefault();
 
-    /// <summary>Is the volume active on that host, if only for reading?</summary>
+    /// <summary>Whether the volume is active on the given host, even if only for reading.</summary>
     public async Task<bool> HasAsync(int id, Guid volume) => (await host.Volumes.OtherUsersAsync(volume)).Any(user => user.Host == id);
 
     public async Task<bool> IsDownAsync(int id) =>

@@ -6,7 +6,7 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>The target of a disk's path while the disk is not attached: a socket without a listener.</summary>
-/// <remarks>It exists, as virt-install requires, but no program can open it, and libvirt does not list it as a volume.</remarks>
+/// <remarks>The path exists, as virt-install requires, but no program can open it, and libvirt does not list it as a volume.</remarks>
 static class Placeholder
 {
     public const string Name = "not-active-on-this-host";
@@ -16,7 +16,7 @@ static class Placeholder
     public static void Create(string folder) => SocketFile.Ensure(Path.Combine(folder, Name));
 
     /// <summary>Recognizes the placeholder files of earlier releases, unless something was written to them.</summary>
-    /// <remarks>They are empty, or a qcow2 image without clusters whose backing file is <see cref="Name"/>.</remarks>
+    /// <remarks>Such a file is either empty, or a qcow2 image without data clusters whose backing file is <see cref="Name"/>.</remarks>
     public static bool IsUnusedImage(FileInfo file)
     {
         if (file.Length is 0 or > 64 * ClusterBytes)

@@ -3,7 +3,7 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>Gives libvirt's QEMU access to paths for which libvirt does not, such as NBD sockets and a backup's scratch file.</summary>
-/// <param name="guestGroup">The node's setting; without it, the group that distributions run QEMU as.</param>
+/// <param name="guestGroup">The node's --guest-group; if null, the group that distributions run QEMU as (libvirt-qemu or qemu).</param>
 sealed class QemuAccess(string? guestGroup)
 {
     public void Admit(DiskLayer layer)

@@ -17,7 +17,7 @@ sealed class BackupAges : IBackupAges
     {
         (path, this.clock) = (Path.GetFullPath(Path.Combine(state, $"backups-{domain}.json")), clock);
         locations = Path.GetFullPath(Path.Combine(state, $"backup-locations-{domain}.json"));
-        // A time in the future was recorded by a wrong clock, and must not silence the alert.
+        // Use the absolute difference: a future time comes from a wrong clock, and must not silence the alert.
         meter.CreateObservableGauge("spm_backup_age_seconds", () => Read<BackupAgeReply>(path).ConvertAll(one => new Measurement<double>(
                 Math.Floor((clock.GetUtcNow() - one.Since).Duration().TotalSeconds),
                 new("disk", $"{one.Disk}"), new("image", one.Disk.Image))),
@@ -67,7 +67,7 @@ sealed class BackupAges : IBackupAges
         }
         catch (JsonException)
         {
-            // The next backup writes it again.
+            // Treat a damaged file as empty; the next backup rewrites it.
             return [];
         }
     }

@@ -44,7 +44,7 @@ sealed partial class BackupCatalog
         byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
     }
 
-    /// <summary>By disk, the newest first.</summary>
+    /// <summary>All backups, grouped by disk, each disk's newest first.</summary>
     public IReadOnlyList<StoredBackup> All => backups;
 
     /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
@@ -109,7 +109,7 @@ sealed partial class BackupCatalog
         return problem;
     }
 
-    /// <remarks>A disk may have been renamed between manual backups.</remarks>
+    /// <remarks>A manual backup's base is also looked up by image, because the disk may have been renamed in between.</remarks>
     StoredBackup? BaseOf(StoredBackup backup) => backup.Manifest.Base is not { } id ? null
         : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
             ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);

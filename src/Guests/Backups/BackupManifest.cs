@@ -18,7 +18,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
 
     const int LongestBytes = 64 << 10;
 
-    /// <summary>Counts a disk's automatic backups in one directory; null for a manual backup.</summary>
+    /// <summary>The sequence number among the disk's automatic backups in this directory; null for a manual backup.</summary>
     public long? Number { get; init; }
 
     /// <summary>The host that took an automatic backup.</summary>
@@ -36,7 +36,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The disk's top volume; null from earlier releases.</summary>
     public string? Volume { get; init; }
 
-    /// <summary>The format of that volume, <c>cow</c> or <c>raw</c>, which the guest's definition names.</summary>
+    /// <summary>The format of the disk's top volume, <c>cow</c> or <c>raw</c>, which the guest's definition depends on.</summary>
     public string? Format { get; init; }
 
     public bool? Flat { get; init; }
@@ -62,7 +62,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
         }
         catch (Refusal)
         {
-            // Another program's JSON.
+            // The JSON file is not one of our manifests.
             return false;
         }
     }

@@ -29,7 +29,8 @@ static class BackupOrder
     }
 
     /// <summary>
-    /// Whether a backup's date contradicts its rank below a backup from an earlier release, which is ordered only by its number.
+    /// Whether a backup has a later date than one that ranks above it only by sequence number, as those of earlier releases do. Future
+    /// dates are ignored.
     /// </summary>
     public static bool MayBeNewer(StoredBackup backup, StoredBackup than) =>
         than.Manifest.After is null && backup.Manifest.Taken > than.Manifest.Taken && backup.Manifest.Taken <= DateTimeOffset.UtcNow;

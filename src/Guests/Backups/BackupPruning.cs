@@ -28,7 +28,7 @@ static class BackupPruning
             (good, damage) = (good + (problem is null ? 1 : 0), damage ?? problem);
         }
         var unneeded = Unneeded(series.Take(count));
-        // The newest first, and each manifest last: the next run completes an interrupted one.
+        // Delete the newest first, and each manifest after its data, so that the next run can complete an interrupted one.
         foreach (var backup in dryRun ? [] : unneeded)
         {
             File.Delete(backup.File);
@@ -50,7 +50,7 @@ static class BackupPruning
         }
         catch (IOException)
         {
-            // It has other disks' backups or the user's files, or it is already gone.
+            // The folder still holds other disks' backups or the user's files, or is already gone.
         }
     }
 }

@@ -34,7 +34,7 @@ static class BackupSet
     }
 
     /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
-    /// <param name="checkpoint">Null for the newest.</param>
+    /// <param name="checkpoint">The checkpoint's name, or null for the newest.</param>
     public static IEnumerable<string> ChainIn(string directory, string? disk, string? checkpoint, Func<string, IImageFile> open)
     {
         var catalog = new BackupCatalog(directory, open);

@@ -22,7 +22,7 @@ static class ComparedCopy
             {
                 stop.ThrowIfCancellationRequested();
                 var length = (int)Math.Min(PieceBytes, end - at);
-                // The disk may have grown since.
+                // The disk may have grown since the previous backup.
                 var known = (int)Math.Clamp((former?.SizeBytes ?? 0) - at, 0, length);
                 var wasZero = known == 0 || former!.RunAt(at) is (false, var zeroEnd) && zeroEnd >= at + known;
                 if (run.Zero && wasZero)

@@ -7,7 +7,7 @@ sealed class LayeredDisk : IImageFile
 {
     static readonly Comparer<MapExtent> ByStart = Comparer<MapExtent>.Create((one, other) => one.Start.CompareTo(other.Start));
 
-    /// <summary>The newest first.</summary>
+    /// <summary>The files and their allocation maps, top layer first.</summary>
     readonly List<(IImageFile File, List<MapExtent> Map)> layers = [];
 
     public long SizeBytes { get; private set; }

@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Backups;
 /// <param name="File">The qcow2 file, which may be missing.</param>
 sealed record StoredBackup(string File, BackupManifest Manifest)
 {
-    /// <summary>With the alias that the disk had at its newest backup.</summary>
+    /// <summary>The disk's identity. In a catalog, it has the alias that the disk had at its newest backup.</summary>
     public BackedUpDisk Disk { get; init; } = new(Manifest.Image, Manifest.Alias);
 
     public string Series => Manifest.Series ?? Manifest.Alias ?? "";
@@ -14,6 +14,6 @@ sealed record StoredBackup(string File, BackupManifest Manifest)
     /// <summary>Written by <c>--auto</c>, and not in a folder that the user has renamed or copied. No other backup is pruned.</summary>
     public bool IsAutomatic => Manifest.Number is not null && Path.GetFileName(Folder) == Manifest.Checkpoint;
 
-    /// <summary>Only a guest task leaves a dirty bitmap.</summary>
+    /// <summary>Whether the backup created a dirty bitmap, which only those taken through a running guest's QEMU do.</summary>
     public bool HasCheckpoint => LiveMark.TryParseTask(Manifest.Id, out _, out _);
 }

@@ -14,7 +14,7 @@ sealed class BootStart(DomainXml domain)
     /// <summary>Changes whenever the hook defers the start; null if it is not deferred.</summary>
     public DateTime? DeferredAt => new FileInfo(PathOf(Deferred)) is { Exists: true } file ? file.LastWriteTimeUtc : null;
 
-    /// <summary>False after <c>virsh autostart --disable</c>.</summary>
+    /// <summary>Whether the guest should start at boot: it has autostart enabled, or libvirt-guests stopped it at shutdown.</summary>
     public bool IsWanted => File.Exists($"/etc/libvirt/qemu/autostart/{domain.Name}.xml") || File.Exists(PathOf(".listed"));
 
     public static List<BootStart> AllDeferred() => !Directory.Exists(Folder) ? [] :
@@ -22,7 +22,9 @@ sealed class BootStart(DomainXml domain)
             .Select(file => new BootStart(DomainXml.Parse(File.ReadAllText(file))))];
 
     /// <summary>Records a hook call. libvirt does not tell the hook why a guest starts, but a start at boot is its first call.</summary>
-    /// <returns>Whether a start may be deferred. Later ones, such as <c>virsh restore</c>, must not turn into a plain start.</returns>
+    /// <returns>
+    /// Whether this start may be deferred. Starts after boot, such as by <c>virsh restore</c>, must not be replayed as a plain start.
+    /// </returns>
     public bool RecordCall()
     {
         if (File.Exists(PathOf(".seen")))

@@ -5,7 +5,9 @@ namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>A libvirt disk element that refers to this pool, with the disk or volume that each of its layers names.</summary>
 /// <param name="Above">The number of external snapshot images above the pool's volumes.</param>
-/// <param name="Names">From the uppermost volume down; null for a layer that is not in the pool.</param>
+/// <param name="Names">
+/// The disk or volume that each layer names, from the uppermost pool volume down; null for a layer that is not in the pool.
+/// </param>
 sealed record PoolDisk(DomainDisk Xml, int Above, IReadOnlyList<(Guid Id, bool IsDisk)?> Names)
 {
     public IEnumerable<DomainLayer> Layers => Xml.Layers.Skip(Above);
@@ -66,7 +68,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     }
 
     /// <returns>The pool's chain for the disk, the top first.</returns>
-    /// <exception cref="Refusal">The element does not describe it, so the guest would read or write the wrong volume.</exception>
+    /// <exception cref="Refusal">
+    /// The disk does not exist, or the element does not match its chain, so the guest could read or write the wrong volume.
+    /// </exception>
     public static IReadOnlyList<VolumeInfo> Verify(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all)
     {
         var top = TopOf(disk, all) ?? throw Refusal.NotFound(

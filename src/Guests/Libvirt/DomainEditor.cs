@@ -124,7 +124,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         bool NamesDisk(string text) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
             && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{top.Slot!.Image}", StringComparison.Ordinal));
 
-        // The files only select the candidates: a virsh call for each of hundreds of domains would take too long.
+        // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
         foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
         {
             if (!NamesDisk(xml) || await StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)

@@ -12,7 +12,7 @@ sealed partial class LibvirtGuests
     {
         disks.RefuseUnready(needsHostId: true);
         var guest = LibvirtAddress.Of(domain.Uuid);
-        // The node may have missed the stop.
+        // The node may have missed that the guest stopped, so end its previous run now.
         if (disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded) is [_, ..] own && own.TrueForAll(HasExited))
         {
             await EndAsync(guest, own);
@@ -29,7 +29,7 @@ sealed partial class LibvirtGuests
     {
         if (IsManagedByHand(domain, found))
         {
-            // It is activated, watched and migrated by hand, and only needs protection from an outdated chain.
+            // This guest is activated, watched and migrated manually, so only check that its chains are current.
             var volumes = await host.Volumes.ReadAsync();
             found.ToList().ForEach(disk => DomainDisks.Verify(domain, disk, volumes));
             return;
@@ -66,7 +66,8 @@ sealed partial class LibvirtGuests
             new AttachOrder(DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain.Uuid), readOnly, incoming)
             {
                 GuestName = domain.Name,
-                // An element that names a volume's own map would bypass the map that holds requests.
+                // Use the managed route only if the path leads through the device-mapper map that can hold I/O; a volume's own map would
+                // bypass it.
                 Route = layers[0].Type == "network" ? DataRoute.Socket
                     : poolDisks.IsLinked(disk) || layers[0].Path.EndsWith("-spm", StringComparison.Ordinal) ? DataRoute.Managed
                     : DataRoute.Default,

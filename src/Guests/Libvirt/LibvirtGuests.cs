@@ -14,7 +14,7 @@ namespace OvirtSpm.Guests.Libvirt;
 sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved)
     : ILibvirtGuests
 {
-    /// <summary>Exists after <c>spm libvirt setup</c>.</summary>
+    /// <summary>libvirt's definition of the storage pool, which <c>spm libvirt setup</c> creates.</summary>
     public const string PoolDefinition = $"/etc/libvirt/storage/{DomainDisks.LibvirtPool}.xml";
 
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
@@ -132,7 +132,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         return new LibvirtReply(host.Links.Folder);
     }
 
-    /// <summary>The last step of a live task.</summary>
+    /// <summary>Restores the disks' permanent paths in a libvirt guest's definition, after a live task has settled.</summary>
     public async Task RestoreDefinitionAsync(string guest)
     {
         try
@@ -282,7 +282,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
             one => one is { HasEnded: false, State: AttachmentState.Writer }
                 ? one with { IsCovered = state.Covered.Any(covered => covered.Volume == one.Volume) } : one);
         var open = files.Select(host.VolumeAt).OfType<Guid>().ToHashSet();
-        // A node that has restarted has new sockets.
+        // Grant access again, because a restarted node has created new sockets.
         foreach (var socket in files.Where(file => file.EndsWith(".sock", StringComparison.Ordinal)))
         {
             if (host.VolumeAt(socket) is { } volume)
@@ -292,7 +292,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         }
         if (disks.List.All.Exists(one => one.Guest == guest && one is { HasEnded: false, State: AttachmentState.Writer }))
         {
-            // It fails while libvirt is busy with the domain, and is repeated after the next poll.
+            // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
             await saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume)

@@ -12,24 +12,27 @@ namespace OvirtSpm.Guests.Libvirt;
 /// The hook cannot tell a save from any other stop, so the node records the disks at every stop. It also puts the id of each run into
 /// the running domain's metadata, which libvirt copies into the save file.
 /// </remarks>
-/// <param name="folder">Has one record per libvirt domain.</param>
+/// <param name="folder">The directory with one record per libvirt domain.</param>
 sealed class SavedGuests(LiveHost host, string folder)
 {
-    /// <summary>Followed by the storage domain's UUID, because a guest can have disks in several.</summary>
+    /// <summary>
+    /// The start of the XML namespace for the run id. The storage domain's UUID follows, because a guest can have disks in several.
+    /// </summary>
     public const string NamespacePrefix = "urn:ovirt-spm:run:";
 
     readonly Lock gate = new();
 
     XNamespace Namespace => NamespacePrefix + host.Membership.ControlArea.Uuid;
 
-    /// <summary>Called before a starting guest's disks are attached.</summary>
+    /// <summary>Starts a new run. Call this before the guest's disks are attached.</summary>
     public void Begin(DomainXml domain) => Update(domain.Uuid, last =>
         new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain) });
 
-    /// <summary>Writes the id of the run into a running domain, unless it has it.</summary>
+    /// <summary>Writes the run's id into a running domain's metadata, unless that has already been done.</summary>
     public async Task MarkAsync(Guid domain)
     {
-        // The guest got its first disk of the pool while it was running, or was started under an earlier release.
+        // Start a run if none is open: the guest may have received its first pool disk while running, or been started under an earlier
+        // release.
         var run = Update(domain, last => last is { HasEnded: false } ? last : new Run($"{Guid.NewGuid()}", []))!;
         if (!run.IsMarked)
         {
@@ -38,7 +41,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
     }
 
-    /// <summary>Called after QEMU has exited, while the disks are still attached.</summary>
+    /// <summary>Records the disks' content versions. Call this after QEMU has exited, while the disks are still attached.</summary>
     public async Task EndAsync(Guid domain, IReadOnlyList<Attachment> attachments)
     {
         if (Read(domain) is not { HasEnded: false, Disks: var disks } run)
@@ -154,7 +157,7 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     /// <summary>The last run of a guest on this host.</summary>
-    /// <param name="Disks">The content of each disk when the run ended.</param>
+    /// <param name="Disks">The content version of each disk when the run ended.</param>
     sealed record Run(string Id, ImmutableDictionary<Guid, string> Disks)
     {
         /// <summary>The id that the domain had when it started, and keeps until <see cref="IsMarked"/>.</summary>

@@ -26,7 +26,7 @@ static class Virsh
     /// <summary>The XML of the running guest, or the definition of a stopped one.</summary>
     public static async Task<DomainXml> CurrentAsync(string domain) => DomainXml.Parse(await RunAsync("dumpxml", domain));
 
-    /// <summary>Includes the passwords, so that it can be defined again.</summary>
+    /// <summary>Reads the stored definition including its passwords, so that redefining the domain from it loses nothing.</summary>
     public static async Task<DomainXml> DefinitionAsync(Guid domain) =>
         DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive", "--security-info"));
 

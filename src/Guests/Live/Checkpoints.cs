@@ -5,7 +5,7 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>
 /// The point in time at which a disk was backed up. The dirty bitmap <c>spm/NAME/TASK/TIME</c> tracks the writes since then.
 /// </summary>
-/// <param name="Task">The task that created it, which distinguishes it from earlier checkpoints of the same name.</param>
+/// <param name="Task">The id of the backup task, which distinguishes this checkpoint from earlier ones of the same name.</param>
 sealed record Checkpoint(string Name, string Task, long UnixMilliseconds)
 {
     public string Bitmap => $"spm/{Name}/{Task}/{UnixMilliseconds}";
@@ -42,7 +42,7 @@ static class Checkpoints
     /// Merges the parent's bitmaps into the empty ones that a libvirt snapshot creates in the new top. Runs after each snapshot, and at the
     /// start of later tasks in case that was interrupted.
     /// </summary>
-    /// <param name="chain">The top first.</param>
+    /// <param name="chain">The images that QEMU has open, from the top down.</param>
     public static Task GatherAsync(GuestOrders orders, IReadOnlyList<OpenImage> chain) =>
         chain is [var top, var below, ..] && top.Node.StartsWith("libvirt-", StringComparison.Ordinal) && top.Bitmaps.Count > 0
             ? orders.TransactAsync(Carry(below with { Bitmaps = [.. below.Bitmaps.Where(old => top.Bitmaps.Any(bitmap => bitmap.Name == old.Name && bitmap.IsComplete))] }, top))

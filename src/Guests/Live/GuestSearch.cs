@@ -15,7 +15,7 @@ sealed class GuestSearch(LiveHost host)
                 $"guest '{name}' is not running: no QMP response at {asked.Qmp}.") { Reason = GuestWork.NoGuest };
     }
 
-    /// <returns>Null when no watched guest has one of them open.</returns>
+    /// <returns>The watched guest that has one of the volumes open, or null if there is none.</returns>
     public async Task<LiveGuest?> WithAsync(IReadOnlyList<Guid> volumes)
     {
         bool Had(GuestWatch watch) => watch.State.Disks.Any(disk => volumes.Contains(disk.Volume.Volume));
@@ -113,7 +113,8 @@ sealed class GuestSearch(LiveHost host)
     {
         if (LibvirtAddress.DomainOf(qmp) is not null)
         {
-            // Its watch is removed when libvirt reports it stopped, and not while libvirt is down.
+            // A libvirt guest is alive as long as it is watched: the watch is removed when libvirt reports it stopped, but not while
+            // libvirt is down.
             return host.Guests.At(qmp).Watch is not null;
         }
         // Wait briefly: a killed QEMU closes its connections a moment before its listening socket.

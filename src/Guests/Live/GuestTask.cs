@@ -23,7 +23,10 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     /// </summary>
     public string Name => $"spm-{Operation:x16}";
 
-    /// <summary>The image UUIDs of the disks that the task deactivates if their guest exits.</summary>
+    /// <summary>
+    /// The image UUIDs of the disks that the task may change, which cannot be attached while it runs. Empty for a backup, a migration or a
+    /// resumed task.
+    /// </summary>
     public IReadOnlyList<Guid> Images { get; init; } = [];
 
     public GuestProgress Status { get; set; } = new(note.Guest);
@@ -79,7 +82,7 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     public void End(VolumeReply? result, Refusal? why)
     {
         var last = Reply() with { CanCancel = false, Guest = Status with { Waits = null, Exports = null } };
-        // Clients retry on the other reasons, which is safe only before a task has started.
+        // Pass on only the defect reason. Clients retry on other reasons, which is safe only before a task has started.
         var reason = why?.Reason is Defects.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }
             : isCancelled && Failure is null ? last with { State = "cancelled" }

@@ -17,7 +17,7 @@ interface ILiveVolumes
     /// <summary>The space that this host can use, from the storage. Cheap enough to be polled.</summary>
     Task<PoolSpace> SpaceAsync();
 
-    /// <summary>Opens an active volume for reading. It lacks what QEMU has not flushed.</summary>
+    /// <summary>Opens an active volume for reading. Writes that QEMU has not flushed may be missing.</summary>
     IImageFile OpenImage(Guid volume);
 
     /// <summary>Reads all volumes of the pool from the storage.</summary>
@@ -30,7 +30,7 @@ interface ILiveVolumes
     Task<IReadOnlyList<Guid>> DisksAsync();
 
     /// <summary>Activates a new volume for writing, without its parents.</summary>
-    /// <param name="route">The default is the route of its parent.</param>
+    /// <param name="route">The data path to use; by default, that of the volume's parent.</param>
     Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default);
 
     /// <summary>How <see cref="DataRoute.Managed"/> presents a volume, which need not be active.</summary>
@@ -40,7 +40,7 @@ interface ILiveVolumes
     DiskLayer PresentNext(VolumeInfo volume) => Present(volume);
 
     /// <summary>Activates a disk for a manager.</summary>
-    /// <param name="incoming">As <see cref="StandByAsync"/>.</param>
+    /// <param name="incoming">The disk is migrating here, and another host still writes to it; see <see cref="StandByAsync"/>.</param>
     Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route);
 
     /// <summary>G4: activates a disk that another host still writes.</summary>
@@ -52,7 +52,10 @@ interface ILiveVolumes
     /// <summary>Changes the access mode of a volume in a running guest's chain.</summary>
     Task SetUseAsync(Guid volume, LayerUse use);
 
-    /// <summary>Deactivates one volume that a running guest has closed. Its parents stay active.</summary>
+    /// <summary>
+    /// Deactivates one volume that a running guest has closed; its parents stay active. If <paramref name="formerChild"/> is given, the
+    /// volume stays active while it has another active child or was activated explicitly.
+    /// </summary>
     Task CloseAsync(Guid volume, Guid? formerChild = null);
 
     /// <summary>The other hosts that have a volume active, from the storage.</summary>
@@ -60,7 +63,7 @@ interface ILiveVolumes
 
     DiskClaims Claims => DiskClaims.WithoutFencing;
 
-    /// <summary>Does a program have this active volume open?</summary>
+    /// <summary>Whether a program has this active volume open.</summary>
     Task<bool> IsOpenAsync(Guid volume);
 
     /// <summary>G7: a value that differs after the volume was written to; null for an image that has no data of its own.</summary>

@@ -85,7 +85,7 @@ sealed class MoveArrivals(LiveHost host)
     {
         foreach (var (upper, lower) in chain.Zip(chain.Skip(1)))
         {
-            // Other disks may need a template.
+            // A template stays active if other disks still need it.
             await host.Volumes.CloseAsync(lower.Uuid, lower.Slot?.Role == VolumeRole.Shared ? upper.Uuid : null);
         }
         await host.Volumes.CloseAsync(chain[0].Uuid);

@@ -47,7 +47,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
     public Task CommitAsync(GuestTask task, LiveDisk disk, int depth, long bytesPerSecond) => orders.RunAsync("block-commit", new
     {
         JobId = task.Name, Device = disk.Chain.Root, TopNode = disk.Chain.Images[depth].Node, BaseNode = disk.Chain.Images[depth + 1].Node,
-        // Otherwise QEMU writes this host's socket into the child's header.
+        // Name the backing file explicitly, or QEMU would write this host's path or socket into the child's header.
         BackingFile = depth > 0 ? disk.Volumes[depth + 1].Name : null,
         Speed = bytesPerSecond, OnError = "stop", AutoFinalize = false, AutoDismiss = false,
     });

@@ -65,7 +65,9 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
     }
 
-    /// <summary>Refuses a volume that belongs to a running task, whose marks may not have been written yet.</summary>
+    /// <summary>
+    /// Refuses a volume of a disk that a running task is working on, because the task's marks may not have been written yet.
+    /// </summary>
     async Task RefuseIfBusyAsync(string reference)
     {
         if (tasks.Running is { Count: > 0 } running && VolumeReference.Resolve(reference, await host.Volumes.ReadAsync()) is VolumeResolution.Found { Volume: { Slot: { } slot } volume }
@@ -141,7 +143,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
         }
     }
 
-    /// <returns>All volumes.</returns>
+    /// <returns>All volumes of the domain, for the caller to reuse.</returns>
     async Task<IReadOnlyList<VolumeInfo>> AdoptMarksAsync()
     {
         var ends = tasks.Ends;

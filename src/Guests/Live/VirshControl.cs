@@ -90,7 +90,9 @@ sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
     public Task CancelAsync(BlockJob job) => RunAsync("blockjob", job.Id.Split('-')[1], "--abort");
 
     /// <summary>libvirt 9.0 pairs the disks of a snapshot with those of the guest by their place in a sorted copy of the XML.</summary>
-    /// <remarks>A definition in which only some disks name their bus is not sorted until it is read again.</remarks>
+    /// <remarks>
+    /// If only some disks of a definition name their bus, libvirt leaves the disks unsorted until it parses the definition again.
+    /// </remarks>
     static void RefuseUnsorted(List<XElement> disks)
     {
         var sorted = disks.GroupBy(disk => (string?)disk.Element("target")?.Attribute("bus")).SelectMany(bus => bus.OrderBy(disk => TargetOf(disk).Length).ThenBy(TargetOf, StringComparer.Ordinal));

@@ -23,7 +23,7 @@ public readonly record struct BallotRound
     /// <summary>The lease version that is voted on.</summary>
     public ulong Version { get; private init; }
 
-    /// <summary>Unique to this host: congruent to its host id modulo max_hosts.</summary>
+    /// <summary>The ballot number. It is unique to this host, being congruent to its host id modulo max_hosts.</summary>
     public ulong Number { get; private init; }
 
     public BallotPhase Phase { get; private init; }

@@ -9,13 +9,13 @@ public enum HostState
     /// <summary>Held, but no renewal has been observed yet. The host counts as alive.</summary>
     Unknown,
 
-    /// <summary>Seen to renew within 8 T.</summary>
+    /// <summary>The host was seen to renew within the last 8 T (T is the I/O timeout).</summary>
     Live,
 
-    /// <summary>Did not renew for 8 T: it must have stopped writing, but its watchdog may not have fired yet.</summary>
+    /// <summary>The host has not renewed for 8 T. Its deadline has passed, but its watchdog may not have fired yet.</summary>
     Fail,
 
-    /// <summary>Did not renew for 8 T + W: whatever it held may be taken.</summary>
+    /// <summary>The host has not renewed for 8 T + W, so its leases may be taken over.</summary>
     Dead,
 
     /// <summary>The sector is invalid. The host counts as alive.</summary>

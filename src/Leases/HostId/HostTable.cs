@@ -23,7 +23,7 @@ public sealed class HostTable
     /// <summary>The last read, shared by all unused host ids.</summary>
     private volatile LastRead? last;
 
-    /// <summary>The last of the longest reads, for unused host ids beyond the end of a shorter read.</summary>
+    /// <summary>The most recent full-length read, which covers the unused host ids that a later, shorter read did not reach.</summary>
     private volatile LastRead? whole;
     private readonly LeaseGeometry geometry;
     private readonly LeaseName lockspace;
@@ -109,7 +109,8 @@ public sealed class HostTable
     private Span<byte> SeenBytes(int id) => seenBytes.AsSpan(id * LeaderRecord.SizeBytes, LeaderRecord.SizeBytes);
 
     /// <summary>
-    /// Whether an unused id that this read saw first has the same bytes. This saves parsing up to 2000 identical records.
+    /// Whether host id <paramref name="id"/> is unused, was first seen in this read, and has these bytes. Sharing its observation saves
+    /// parsing up to 2000 identical records.
     /// </summary>
     private bool IsLike(int id, ReadOnlySpan<byte> bytes, TimeSpan answeredAt) =>
         Observation(id) is { } seen && !IsUsed(seen) && seen.FirstRead == answeredAt && bytes.SequenceEqual(SeenBytes(id));

@@ -6,7 +6,7 @@ public sealed record LeaseLost(LeaseLostReason Reason, string Text);
 
 public enum LeaseLostReason
 {
-    /// <summary>The caller stopped them. The host id is still held until its deadline or <see cref="LeaseKeeper.LeaveAsync"/>.</summary>
+    /// <summary>The caller stopped the renewals. The host id is held until its deadline or <see cref="LeaseKeeper.LeaveAsync"/>.</summary>
     Stopped,
 
     /// <summary>No renewal succeeded in time.</summary>

@@ -6,7 +6,7 @@ public enum LeaderFlags : uint
 {
     None = 0,
 
-    /// <summary>Held exclusively only for the moment of taking it shared.</summary>
+    /// <summary>The resource is held exclusively only briefly, while a host acquires it in shared mode.</summary>
     ShortHold = 0x1,
 
     /// <summary>Leases of a dead owner never expire by time.</summary>

@@ -71,7 +71,7 @@ public sealed record LeaderRecord
     /// <summary>The resource's name; in a lockspace the unique name of the host that holds the id.</summary>
     public LeaseName Resource { get; init; }
 
-    /// <summary>Whole seconds of the holder's own clock, only ever compared for change; 0 means free.</summary>
+    /// <summary>Whole seconds on the holder's own clock; 0 means free. Other hosts only check whether it changes.</summary>
     public ulong Timestamp { get; init; }
 
     public ulong Unused1 { get; init; }

@@ -77,7 +77,9 @@ public readonly record struct AcquireSteps
     }
 
     /// <summary>Starts a ballot because the owner has released the lease, is dead, has rejoined, or is being deposed.</summary>
-    /// <param name="nowSeconds">Our clock; waiting may have taken minutes.</param>
+    /// <param name="nowSeconds">
+    /// The current time on this host's clock. It refreshes the proposal, since the wait may have taken minutes.
+    /// </param>
     public AcquireSteps OwnerIsGone(ulong nowSeconds) => (this with { Self = Self with { Timestamp = nowSeconds } }).StartBallot();
 
     /// <summary>Starts over, because the leader record may have changed during a wait.</summary>
@@ -119,7 +121,7 @@ public readonly record struct AcquireSteps
     };
 
     /// <summary>The leader that commits the decision. Unknown flags and fields stay as they were read.</summary>
-    /// <param name="nowSeconds">Our clock, for write_timestamp.</param>
+    /// <param name="nowSeconds">The current time on this host's clock, stored as write_timestamp.</param>
     public LeaderRecord LeaderToWrite(ulong nowSeconds) => Leader! with
     {
         LeaseVersion = Version,

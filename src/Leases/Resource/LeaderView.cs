@@ -6,7 +6,9 @@ namespace OvirtSpm.Leases.Resource;
 /// <param name="Error">Unless this is <see cref="RecordError.None"/>, the other fields are meaningless.</param>
 /// <param name="IoError">The I/O error, or null.</param>
 /// <param name="OwnerId">Last owner, 0 when there never was one.</param>
-/// <param name="IsFree">Released by leader or by vote; an owner that is merely dead still shows as owner.</param>
+/// <param name="IsFree">
+/// Whether the leader record or the owner's vote marks the lease as released. A dead owner's lease is not free.
+/// </param>
 /// <param name="Request">
 /// A pending request that the owner release the lease. Null if there is none, or the lease has reached the requested version.
 /// </param>

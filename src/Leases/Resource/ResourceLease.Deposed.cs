@@ -5,13 +5,13 @@ namespace OvirtSpm.Leases.Resource;
 /// <summary>What has become of an owner that was deposed.</summary>
 public enum DeposedOwner
 {
-    /// <summary>Its writes may still be in flight.</summary>
+    /// <summary>The deposed owner may still have writes in flight.</summary>
     MayWrite,
 
-    /// <summary>It is alive, and has released its grant.</summary>
+    /// <summary>The deposed owner has released its grant.</summary>
     Resigned,
 
-    /// <summary>It has left, has restarted, or is proven dead.</summary>
+    /// <summary>The deposed owner has left the lockspace, has rejoined it, or is proven dead.</summary>
     Gone,
 }
 
@@ -23,10 +23,12 @@ public sealed partial class ResourceLease
     /// <summary>A grant that could be deposed has not been released yet, so a successor may be waiting for that.</summary>
     public bool OwesResignation => Volatile.Read(ref held) is { MayBeDeposed: true };
 
-    /// <summary>From now on a higher version on disk is expected, and the release is recorded in this host's vote.</summary>
+    /// <summary>Lets another host take the current grant. If one has, the release is recorded only in this host's vote.</summary>
     public void AllowDeposing() => Volatile.Write(ref held, held is { } ours ? ours with { MayBeDeposed = true } : null);
 
-    /// <summary>Applies the proofs that an acquisition would have waited for. One call at a time; it may run beside the others.</summary>
+    /// <summary>
+    /// Checks whether a deposed owner can still write. Calls must not overlap each other, but may overlap other calls on this lease.
+    /// </summary>
     public async ValueTask<DeposedOwner> CheckDeposedAsync(int host, ulong generation, ulong version)
     {
         if (deposed is not { } known || (known.Host, known.Generation) != (host, generation))

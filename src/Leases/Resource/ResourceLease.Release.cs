@@ -46,7 +46,7 @@ public sealed partial class ResourceLease
         var isSuperseded = error == RecordError.None && leader!.LeaseVersion > ours.Leader.LeaseVersion;
         if (ours.MayBeDeposed && isSuperseded)
         {
-            // R37: the leader is the successor's, which is waiting for this vote.
+            // R37: the leader record already belongs to the successor, which is waiting for us to mark our vote as released.
             if (!StillUs(ours))
             {
                 return Lost();

@@ -129,7 +129,7 @@ public sealed partial class ResourceLease
     /// <returns>Null once the vote is durable. After an error it may or may not have landed.</returns>
     private async ValueTask<string?> WriteVoteAsync(BallotBlock vote)
     {
-        // The wait for that write timed out at the old deadline, which a renewal has since extended.
+        // The previous vote can still be in flight: the wait for it timed out at a deadline that a renewal has since extended.
         if (lastVote is { HasReturned: false })
         {
             return StillInFlight;

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux.Libvirt;
 
-/// <summary>Declarations only. Source: the public headers of libvirt, whose ABI is stable.</summary>
+/// <summary>The libvirt imports and constants. Source: the public headers of libvirt, whose ABI is stable.</summary>
 static unsafe partial class LibvirtCalls
 {
     public const string Library = "libvirt.so.0";

@@ -29,13 +29,15 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
         return (status, Devices(Disks(), status));
     }, stop);
 
-    /// <summary>Callers poll it and give up early, so they share the call that is in progress.</summary>
+    /// <summary>
+    /// Queries the migration phase. Callers poll and may stop waiting early, so they share a query that is still in progress.
+    /// </summary>
     public Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
         (phaseCall is { IsCompleted: false } pending ? pending : phaseCall = CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
 
     public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => DoAsync(() =>
     {
-        // The call would wait for the migration; the watch polls instead.
+        // Setting a threshold would block until the migration ends, so refuse it; the watch then polls instead.
         if (Phase() != MigrationPhase.Arrived)
         {
             throw new QmpCommandException("domblkthreshold", "GenericError", "the guest is being migrated");
@@ -64,7 +66,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
     MigrationPhase Phase() => RunStatus() == "migrating" ? MigrationPhase.Switching : domain.JobOperation() switch
     {
         null => MigrationPhase.Incoming,
-        // A guest that was paused before the switchover keeps that reason.
+        // A guest that was already paused keeps its pause reason during the switchover, so treat any pause as a switchover.
         MigrationOut => RunStatus() == "running" ? MigrationPhase.Sending : MigrationPhase.Switching,
         _ => MigrationPhase.Arrived,
     };

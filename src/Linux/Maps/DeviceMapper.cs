@@ -59,7 +59,7 @@ sealed class DeviceMapper : IDeviceMapper
         }
     }
 
-    /// <summary>Locked by the node that maps the domain's volumes.</summary>
+    /// <summary>The path of the lock file held by the node that maps the domain's volumes.</summary>
     public static string LockOf(Guid domain) => $"/run/spm-dm-{domain}.lock";
 
     /// <exception cref="Refusal">Device-mapper is unavailable in this kernel or container.</exception>

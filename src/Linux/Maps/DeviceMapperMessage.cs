@@ -83,7 +83,7 @@ internal static class DeviceMapperMessage
         return targets;
     }
 
-    /// <returns>The UUID is null if the kernel did not list it, and empty if the map has none.</returns>
+    /// <returns>The name and UUID of each map. The UUID is null if the kernel did not list it, and empty if the map has none.</returns>
     public static List<(string Name, string? Uuid)> Names(ReadOnlySpan<byte> message)
     {
         var names = new List<(string, string?)>();

@@ -90,7 +90,7 @@ internal static unsafe class DeviceNodes
         }
     }
 
-    /// <returns><c>MAJOR:MINOR</c> of the block device there; null when there is none.</returns>
+    /// <returns><c>MAJOR:MINOR</c> of the block device at the path; null if the path is not a block device.</returns>
     public static string? NumberOf(string path)
     {
         FileStatus status;

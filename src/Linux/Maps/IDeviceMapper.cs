@@ -1,6 +1,6 @@
 namespace OvirtSpm.Linux.Maps;
 
-/// <summary>Port: the kernel's device-mapper. Maps are addressed by UUID, because a name may have been reused.</summary>
+/// <summary>The kernel's device-mapper. Maps are addressed by UUID, because a name may have been reused.</summary>
 /// <remarks>All calls are synchronous.</remarks>
 /// <exception cref="IOException">The kernel rejected the call.</exception>
 internal interface IDeviceMapper
@@ -40,7 +40,7 @@ internal interface IDeviceMapper
     void RemoveWhenClosed(string uuid);
 
     /// <summary>Ensures that the device node and the symlink exist and refer to this map.</summary>
-    /// <returns>The path under which guests open it: <c>/dev/GROUP/VOLUME</c>.</returns>
+    /// <returns>The symlink's path, <c>/dev/GROUP/VOLUME</c>.</returns>
     string EnsureNodes(MapState map, string group, string volume);
 
     /// <summary>Like <see cref="EnsureNodes"/>, for a map that is not an LVM volume.</summary>

@@ -19,7 +19,7 @@ sealed class MapRemovals(TimeSpan limit)
         }
     }
 
-    /// <exception cref="RemovalStuckException">After the limit, or at once while an earlier removal of the map is stuck.</exception>
+    /// <exception cref="RemovalStuckException">The removal timed out, or an earlier removal of the same map is still stuck.</exception>
     public int Run(string uuid, Func<int> remove)
     {
         if (!Stuck.Contains(uuid))

@@ -11,12 +11,12 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
 {
     public const string DefaultFolder = "/etc/spm/fence";
 
-    /// <summary>An agent's own default is to wait 20 s for the power to change.</summary>
+    /// <summary>The timeout for one run of an agent. By default, an agent itself waits up to 20 s for the power state to change.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     const int StatusOff = 2, MostCharacters = 1 << 16;
 
-    /// <summary>The hosts that have a file.</summary>
+    /// <summary>The names of the hosts that have a fence agent configuration file.</summary>
     public IReadOnlyList<string> Hosts => !Directory.Exists(folder) ? []
         : [.. Directory.GetFiles(folder).Select(Path.GetFileName).OfType<string>()
             .Where(name => !name.StartsWith('.') && !name.EndsWith('~')).Order(StringComparer.Ordinal)];
@@ -32,8 +32,10 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     /// <summary>
     /// R39: rejects fabric agents. A host behind a closed switch port keeps running, and would write again after <c>on</c>.
     /// </summary>
-    /// <remarks>Such agents declare that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.</remarks>
-    /// <exception cref="Refusal">The agent cuts a fabric, or its file cannot be used.</exception>
+    /// <remarks>
+    /// A fabric agent's metadata declares that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.
+    /// </remarks>
+    /// <exception cref="Refusal">The agent fences storage access instead of power, or cannot be run.</exception>
     public async Task RequirePowerAgentAsync(string host)
     {
         if (AutomaticUnfencing().IsMatch((await RunAsync(host, "metadata")).Output))

@@ -3,7 +3,7 @@ namespace OvirtSpm.Linux.Processes;
 /// <summary>The ownership of a file, which the class library does not report.</summary>
 static unsafe class FileOwner
 {
-    /// <summary>Both its user and its group are root. Links are followed.</summary>
+    /// <summary>Whether the file's owner and group are both root. Symbolic links are followed.</summary>
     public static bool IsRoot(string path)
     {
         FileStatus status;

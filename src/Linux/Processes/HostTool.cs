@@ -19,7 +19,7 @@ static class HostTool
         _ => $"{program} is not installed; install the package {package}.",
         environment:
         [
-            // Its output is parsed, and sbin is not on every user's path.
+            // Use the C locale because the output is parsed, and add sbin, which is not in every user's PATH.
             ("LC_ALL", "C"), ("PATH", $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin"),
             // Otherwise lvm2 prints warnings about leaked file descriptors before the actual error.
             ("LVM_SUPPRESS_FD_WARNINGS", "1"),

@@ -6,7 +6,7 @@ static class LockFile
     const UnixFileMode OwnersOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <remarks>The mode is 0600, because any user who can open the file could lock it and keep the node from starting.</remarks>
-    /// <exception cref="IOException">Another process holds it.</exception>
+    /// <exception cref="IOException">Another process holds the lock, or the file cannot be opened.</exception>
     public static FileStream Take(string path)
     {
         var file = new FileStream(path, new FileStreamOptions

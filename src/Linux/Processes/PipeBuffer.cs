@@ -5,7 +5,7 @@ namespace OvirtSpm.Linux.Processes;
 /// <summary>The kernel's buffer of a pipe to or from a child process.</summary>
 static class PipeBuffer
 {
-    /// <summary>Linux's default limit for users other than root.</summary>
+    /// <summary>The largest pipe buffer that Linux allows an unprivileged user by default.</summary>
     public const int LargestBytes = 1 << 20;
 
     /// <returns>False if the system's limit is lower; the pipe then stays as it is.</returns>

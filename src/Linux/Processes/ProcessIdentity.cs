@@ -38,7 +38,7 @@ readonly record struct ProcessIdentity(int Pid, ulong StartTicks)
 
     /// <summary>Sends a signal through a pidfd, so that it cannot reach another process that has reused the pid.</summary>
     /// <param name="proof">An optional further check of the pid, called once the pidfd is open.</param>
-    /// <returns>False when it is gone, or <paramref name="proof"/> fails.</returns>
+    /// <returns>False if the process has exited, <paramref name="proof"/> returned false, or the signal could not be sent.</returns>
     public bool Signal(int signal, Func<int, bool>? proof = null)
     {
         var descriptor = (int)Native.syscall(Native.PidfdOpen, Pid, 0, 0, 0);

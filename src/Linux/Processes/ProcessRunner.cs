@@ -8,11 +8,11 @@ namespace OvirtSpm.Linux.Processes;
 static class ProcessRunner
 {
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="failure">Turns the reason why it cannot be started into a <see cref="Refusal"/>'s message.</param>
-    /// <param name="directory">The working directory; empty: that of this process.</param>
+    /// <param name="failure">Builds the message of the <see cref="Refusal"/> that is thrown if the program cannot be started.</param>
+    /// <param name="directory">The working directory; if empty, that of this process.</param>
     /// <param name="environment">Changes to the inherited environment; a null value removes the variable.</param>
-    /// <param name="keepInputOpen">Keeps its standard input open for the caller to write to.</param>
-    /// <exception cref="Win32Exception">It cannot be started, and there is no <paramref name="failure"/>.</exception>
+    /// <param name="keepInputOpen">Keeps the child's standard input open for the caller to write to.</param>
+    /// <exception cref="Win32Exception">The program cannot be started, and <paramref name="failure"/> is null.</exception>
     public static Process Start(
         string[] command, Func<string, string>? failure, string directory = "", (string, string?)[]? environment = null, bool keepInputOpen = false)
     {
@@ -64,7 +64,7 @@ static class ProcessRunner
         }
     }
 
-    /// <summary>Waits for its exit. On a timeout or cancellation, kills it and waits until it is gone.</summary>
+    /// <summary>Waits for the process to exit. On a timeout or cancellation, kills it and waits until it is gone.</summary>
     /// <param name="kill">Replaces the default, which kills only the process itself.</param>
     /// <returns>False when <paramref name="timeout"/> ended the wait; <paramref name="stop"/> throws instead.</returns>
     public static async Task<bool> WaitOrKillAsync(
@@ -87,7 +87,7 @@ static class ProcessRunner
         }
     }
 
-    /// <summary>Kills it and waits until it is gone.</summary>
+    /// <summary>Kills the process and waits for it to exit.</summary>
     public static Task KillAsync(this Process process, bool entireProcessTree = false)
     {
         process.Kill(entireProcessTree);

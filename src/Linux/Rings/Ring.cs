@@ -6,8 +6,8 @@ namespace OvirtSpm.Linux.Rings;
 
 /// <summary>A thread with its own io_uring. Continuations run on that thread, so a request wakes no other.</summary>
 /// <remarks>
-/// It is deliberately not a synchronization context. A held write starts an extend request that other connections share, and that must not
-/// depend on a thread that exits with one connection. Code that continued elsewhere returns with <see cref="YieldAsync"/>.
+/// The ring is deliberately not a synchronization context. A held write starts an extend request that other connections share, and that
+/// must not depend on a thread that exits with one connection. Code that continued elsewhere returns with <see cref="YieldAsync"/>.
 /// </remarks>
 sealed class Ring
 {

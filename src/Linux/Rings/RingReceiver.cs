@@ -20,7 +20,7 @@ sealed class RingReceiver(Ring ring, int descriptor) : IValueTaskSource<int>, IR
     /// <summary>The last receive was short, so the socket is probably empty.</summary>
     bool isEmptied;
 
-    /// <summary>Kept across reads, because all reads of a connection use the same token.</summary>
+    /// <summary>The cancellation registration, kept for as long as successive reads pass the same token.</summary>
     CancellationTokenRegistration watch;
     CancellationToken watched;
 

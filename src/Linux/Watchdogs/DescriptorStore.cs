@@ -26,7 +26,7 @@ static unsafe partial class DescriptorStore
         }
     }
 
-    /// <returns>What earlier processes of the service stored under the name. The caller closes them.</returns>
+    /// <returns>The descriptors that earlier processes of the service stored under this name. The caller must close them.</returns>
     public static List<int> Take(string name)
     {
         var found = inherited.FindAll(one => one.Name == name);

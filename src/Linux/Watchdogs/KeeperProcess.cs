@@ -10,7 +10,7 @@ sealed unsafe partial class KeeperProcess(string pidFile)
     const long PidfdGetfd = 438;
     const string Script = """exec >/dev/null 2>&1; cd /; while [ -e "$1" ]; do sleep 10; done""";
 
-    /// <summary>The process that was started in this boot and not stopped. It may have been killed.</summary>
+    /// <summary>The keeper process in the pid file, or null if there is none from this boot. It may have been killed since.</summary>
     public ProcessIdentity? Recorded =>
         File.Exists(pidFile) && File.ReadAllText(pidFile) is var text && text.EndsWith(OwnDirectory.BootId(), StringComparison.Ordinal)
             ? ProcessIdentity.TryParse(text) : null;
@@ -41,7 +41,8 @@ sealed unsafe partial class KeeperProcess(string pidFile)
     {
         var keeper = Recorded;
         File.Delete(pidFile);
-        // The group includes its 'sleep', but does not exist until setsid has run.
+        // Kill the process group, which includes the shell's 'sleep'. The group does not exist until setsid has run, so fall back to the
+        // process.
         if (keeper is { IsAlive: true } running && Native.kill(-running.Pid, Native.SIGKILL) != 0)
         {
             running.Signal(Native.SIGKILL);

@@ -5,17 +5,20 @@ namespace OvirtSpm.Linux.Watchdogs;
 
 /// <summary>R21: keeps the connection to a watchdog daemon open across a crash, so that the restarted node can disarm it.</summary>
 /// <remarks>
-/// Either holder suffices, and neither renews the connection. systemd's store survives a kill of the whole control group; the keeper
-/// process works without systemd, and survives a stop of the unit. If both fail, a crash resets the host, which is safe.
+/// Both systemd's descriptor store and a keeper process hold the connection; either suffices, and neither feeds the watchdog. The store
+/// survives a kill of the whole control group. The keeper works without systemd, and survives a stop of the unit. If both fail, a crash
+/// resets the host, which is safe.
 /// </remarks>
-/// <param name="name">Includes the domain and the host id, because the lock of R7 proves nothing about any other.</param>
+/// <param name="name">
+/// The name to store the connection under. It includes the domain and host id, because R7's lock covers only their writes.
+/// </param>
 public sealed class KeptConnection(string directory, string name, ILogger log)
 {
     const int SHUT_RDWR = 2;
 
     readonly KeeperProcess keeper = new(Path.Combine(directory, $"{name}.pid"));
 
-    /// <summary>Call before the daemon can consider the socket armed.</summary>
+    /// <summary>Hands the socket to systemd and the keeper process. Call this before the watchdog is armed through it.</summary>
     public void Keep(Socket socket)
     {
         Try(() => DescriptorStore.Add(name, (int)socket.Handle));
@@ -50,7 +53,7 @@ public sealed class KeptConnection(string directory, string name, ILogger log)
             }
             catch (SocketException failed) when (failed.SocketErrorCode is SocketError.Shutdown or SocketError.NotConnected)
             {
-                // The other holder's copy of the same connection, or one that was never armed.
+                // The connection was already shut down through its other copy, or was never established.
             }
             catch (SocketException failed)
             {

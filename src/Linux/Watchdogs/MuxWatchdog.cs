@@ -14,13 +14,19 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
 {
     public const string DefaultSocket = "/run/watchdog-mux.sock";
 
-    /// <summary>The daemon counts whole seconds, and checks once a second.</summary>
+    /// <summary>
+    /// The longest time from a renewal to the reset: 60 s + 10 s, plus 2 s because the daemon counts whole seconds and checks once a
+    /// second.
+    /// </summary>
     static readonly TimeSpan ResetAfter = TimeSpan.FromSeconds(72);
 
     /// <summary>The daemon feeds the device only after a second without messages, so frequent renewals would reset the host.</summary>
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    /// <summary>With less, the client would expire before a node that has lost its storage disarms it at the deadline.</summary>
+    /// <summary>
+    /// The smallest watchdog timeout accepted. With less, watchdog-mux would expire this client before a node that has lost its storage
+    /// disarms it at the deadline.
+    /// </summary>
     static readonly TimeSpan ShortestTimeout = TimeSpan.FromSeconds(30);
 
     readonly Lock gate = new();
@@ -28,7 +34,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
     Socket? client;
     ITimer? timer;
 
-    /// <summary>If null, a crash while the watchdog is armed resets the host.</summary>
+    /// <summary>Preserves the connection across a crash. If null, a crash while the watchdog is armed resets the host.</summary>
     public KeptConnection? Kept { get; init; }
 
     public bool IsUnsafe => false;
@@ -42,7 +48,7 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
     public string? Prepare(LeaseTiming timing)
     {
         Kept?.Recover(left => left.Send("V"u8));
-        // The deadline of a healthy node is always at least half of its lease away.
+        // Renewals must not stop on a healthy node, which is assumed to have at least half of its lease time left.
         var needed = Math.Max(ShortestTimeout.TotalSeconds, (ResetAfter - timing.Expiry / 2).TotalSeconds);
         if (timing.WatchdogTimeout.TotalSeconds < needed)
         {
@@ -96,7 +102,9 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
         }
     }
 
-    /// <summary>All nodes of a host renew at the same instants, which leaves the daemon its quiet seconds.</summary>
+    /// <summary>
+    /// Aligns the renewals of all nodes on this host, because the daemon feeds the device only after a second without messages.
+    /// </summary>
     TimeSpan UntilRenewal()
     {
         var left = Interval - TimeSpan.FromTicks(bootClock.GetElapsedTime(0).Ticks % Interval.Ticks);

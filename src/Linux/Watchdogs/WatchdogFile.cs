@@ -3,7 +3,7 @@ using System.Text;
 
 namespace OvirtSpm.Linux.Watchdogs;
 
-/// <summary><c>/dev/watchdog</c>.</summary>
+/// <summary>A kernel watchdog device, such as <c>/dev/watchdog</c>.</summary>
 /// <remarks>
 /// Source: the kernel's Documentation/watchdog/watchdog-api.rst and Documentation/ABI/testing/sysfs-class-watchdog; numbers checked by
 /// LibcAbiTests.

@@ -24,7 +24,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
     Socket? held;
     TimeSpan resetBy;
 
-    /// <summary>If null, a crash while the watchdog is armed resets the host.</summary>
+    /// <summary>Preserves the connection across a crash. If null, a crash while the watchdog is armed resets the host.</summary>
     public KeptConnection? Kept { get; init; }
 
     public bool IsUnsafe => false;

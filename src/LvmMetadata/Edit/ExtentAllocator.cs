@@ -2,10 +2,10 @@ namespace OvirtSpm.LvmMetadata.Edit;
 
 /// <summary>Chooses the free extents for a volume, deterministically.</summary>
 /// <remarks>
-/// It prefers the extents directly after the volume's last one, which add no segment. Next, it takes the smallest run that holds the rest,
-/// on the emptiest physical volume that has one; failing that, the largest runs in turn. If a growing volume needs a new segment and space
-/// is plentiful, it starts in the middle of a large run. At the start of the run it could block another growing volume, and every later
-/// extend of either would add a segment. 12,800 extends of ten volumes produce a 5 KB text, compared with 1.3 MB for pure best fit.
+/// The allocator prefers the extents directly after the volume's last one, which add no segment. Next, it takes the smallest run that holds
+/// the rest, on the emptiest physical volume that has one; failing that, the largest runs in turn. If a growing volume needs a new segment
+/// and space is plentiful, it starts in the middle of a large run. At the start of the run it could block another growing volume, and every
+/// later extend of either would add a segment. 12,800 extends of ten volumes produce a 5 KB text, compared with 1.3 MB for pure best fit.
 /// </remarks>
 internal static class ExtentAllocator
 {

@@ -3,7 +3,7 @@ namespace OvirtSpm.LvmMetadata.Edit;
 /// <summary>Replace the bytes from <c>Start</c> up to <c>End</c>.</summary>
 internal readonly record struct Splice(int Start, int End, byte[] Replacement)
 {
-    /// <param name="splices">In order, without overlap.</param>
+    /// <param name="splices">The replacements, sorted by position and not overlapping.</param>
     public static ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> source, List<Splice> splices)
     {
         var length = source.Length;

@@ -61,7 +61,7 @@ public sealed partial class VolumeGroupDraft
     /// <param name="extents">At least 1.</param>
     /// <param name="createdAt">The creation time, which is truncated to seconds.</param>
     /// <param name="placement">Allocate one contiguous run at this position; the result is NoSpace if it is not free.</param>
-    /// <param name="alsoSeen">As for <see cref="Extend"/>.</param>
+    /// <param name="alsoSeen">Restricts allocation to the physical volumes that the volume's host can see; null for no restriction.</param>
     public EditOutcome CreateLinear(
         string name, LvmUuid id, long extents, IEnumerable<string> tags, DateTimeOffset createdAt, string host, Placement? placement = null,
         Func<PhysicalVolume, bool>? alsoSeen = null)

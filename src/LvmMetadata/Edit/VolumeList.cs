@@ -7,7 +7,7 @@ namespace OvirtSpm.LvmMetadata.Edit;
 internal static class VolumeList
 {
     /// <param name="before">The volumes, sorted by ordinal.</param>
-    /// <param name="changes">By ordinal; null means removed.</param>
+    /// <param name="changes">The changed volumes by ordinal; a null value means that the volume was removed.</param>
     /// <param name="firstNew">The first ordinal of the new volumes.</param>
     /// <param name="end">One past the last ordinal of the new volumes.</param>
     public static ImmutableArray<LogicalVolume> Apply(

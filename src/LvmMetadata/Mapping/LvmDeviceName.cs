@@ -12,7 +12,7 @@ public static class LvmDeviceName
     /// </summary>
     public static string Of(string group, string volume) => $"{group.Replace("-", "--")}-{volume.Replace("-", "--")}";
 
-    /// <summary>"LVM-", the group's 32 characters, the volume's 32.</summary>
+    /// <summary>The device-mapper UUID: "LVM-", then the group's and the volume's UUIDs without hyphens.</summary>
     public static string UuidOf(LvmUuid group, LvmUuid volume) => UuidsOf(group) + Plain(volume);
 
     /// <summary>The prefix of the UUIDs of all of a group's maps.</summary>

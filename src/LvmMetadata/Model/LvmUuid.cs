@@ -25,7 +25,7 @@ public readonly record struct LvmUuid : IComparable<LvmUuid>
     }
 
     /// <summary>Creates a UUID from 32 random bytes that the caller supplies.</summary>
-    /// <exception cref="ArgumentException">Not exactly 32 bytes.</exception>
+    /// <exception cref="ArgumentException">The input is not exactly 32 bytes long.</exception>
     public static LvmUuid FromRandomBytes(ReadOnlySpan<byte> random)
     {
         if (random.Length != Length)

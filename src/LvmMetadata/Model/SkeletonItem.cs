@@ -1,7 +1,7 @@
 namespace OvirtSpm.LvmMetadata.Model;
 
 /// <summary>One key or section of a group, with its original text.</summary>
-/// <param name="Key">Its name; <c>logical_volumes</c> has no bytes of its own.</param>
+/// <param name="Key">The item's name. The <c>logical_volumes</c> item is a placeholder without text.</param>
 /// <param name="Bytes">The text, starting at the end of the previous item.</param>
 /// <param name="LeadLength">The number of bytes of white space and comments before the name.</param>
 internal readonly record struct SkeletonItem(string Key, ReadOnlyMemory<byte> Bytes, int LeadLength)

@@ -36,7 +36,7 @@ public sealed class VolumeGroup
 
     public required ImmutableArray<PhysicalVolume> PhysicalVolumes { get; init; }
 
-    /// <summary>In text order.</summary>
+    /// <summary>The volumes, in the order of the metadata text.</summary>
     public required ImmutableArray<LogicalVolume> LogicalVolumes { get; init; }
 
     /// <summary>The highest epoch in the tags; null if the group has no epoch tag.</summary>

@@ -5,7 +5,6 @@ namespace OvirtSpm.LvmMetadata.Model;
 
 /// <summary>Derived state that is carried from commit to commit instead of being recomputed.</summary>
 /// <param name="Skeleton">The text without its volumes.</param>
-/// <param name="ByName">Volumes by name.</param>
 /// <param name="Free">Extents that nothing uses.</param>
 /// <param name="BlockBytes">Sum of the lengths of all volumes' blocks.</param>
 /// <param name="UncountableVolume">A volume whose extents cannot be determined, which prevents allocation; null if there is none.</param>

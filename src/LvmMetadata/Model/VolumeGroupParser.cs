@@ -7,7 +7,7 @@ namespace OvirtSpm.LvmMetadata.Model;
 /// <summary>Parses a text into a <see cref="VolumeGroup"/>, preserving every byte.</summary>
 internal static class VolumeGroupParser
 {
-    /// <param name="text">With or without its closing NUL.</param>
+    /// <param name="text">The metadata text, with or without its closing NUL.</param>
     /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
     public static string? Parse(ReadOnlyMemory<byte> text, out VolumeGroup? group)
     {

@@ -74,7 +74,7 @@ internal static class WriteRefusals
         return problem is null ? null : $"the group's '{name}' {problem}; restore the group from a backup (vgcfgrestore), and run no tool that rewrites it before that";
     }
 
-    /// <summary>Checks that lvm2 makes when it writes and not when it reads.</summary>
+    /// <summary>Validates names, UUIDs and tags, which lvm2 checks when it writes but not when it reads.</summary>
     private static string? NamesAndTags(string group, ImmutableArray<string> tags, ImmutableArray<LogicalVolume> volumes)
     {
         if ((GroupRules.NameProblem(group) ?? FirstTagProblem(tags)) is { } problem)

@@ -17,7 +17,7 @@ public readonly record struct MdaHeader(long StartBytes, long SizeBytes, TextLoc
 {
     public const int Bytes = 512;
 
-    /// <summary>Largest text that is read; far beyond what any group needs, well below what an array holds.</summary>
+    /// <summary>The largest text that is read: far more than any group needs, and well below .NET's array size limit.</summary>
     public const long MaxReadableText = 1L << 29;
 
     private const int StartAt = 24;

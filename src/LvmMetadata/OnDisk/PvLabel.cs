@@ -92,7 +92,7 @@ public sealed record PvLabel(
     }
 
     /// <param name="sector">At least 512 bytes; the first 512 are overwritten.</param>
-    /// <exception cref="InvalidOperationException">More areas than one sector holds.</exception>
+    /// <exception cref="InvalidOperationException">The label has more areas than fit in one sector.</exception>
     public void Format(Span<byte> sector)
     {
         sector = sector[..SectorBytes];

@@ -41,7 +41,7 @@ public static class DeviceProbe
         {
             found.Add(new FoundSignature("second LVM2 metadata area", second + 4, MdaHeader.Magic.Length));
         }
-        // An earlier release's 'domain remove' zeroes exactly the label and the headers, and leaves the texts and the leases.
+        // Do not report a domain that an earlier release removed: it zeroed the label and headers, but left the texts and leases.
         else if (await TryReadAsync(FirstAreaAt) && !block.Span[..MdaHeader.Bytes].ContainsAnyExcept((byte)0)
             && block.Span.IndexOf("\nid = \""u8) > 0)
         {

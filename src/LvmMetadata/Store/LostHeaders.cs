@@ -48,7 +48,7 @@ public static class LostHeaders
         return null;
     }
 
-    /// <summary>Reads such a text without writing anything.</summary>
+    /// <summary>Reads a text at the positions that the journal records, without writing anything.</summary>
     /// <returns>Null if no area has an intact copy.</returns>
     public static async ValueTask<VolumeGroup?> FindAsync(IReadOnlyList<IPvArea> pvs, VolumeGroupRead read, NamedText text, LvmUuid group)
     {

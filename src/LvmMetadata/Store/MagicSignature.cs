@@ -1,10 +1,10 @@
 namespace OvirtSpm.LvmMetadata.Store;
 
 /// <summary>Magic bytes at a fixed offset that identify a device's contents.</summary>
-/// <param name="OffsetBytes">From the start, or from the end when negative.</param>
+/// <param name="OffsetBytes">The offset from the start of the device, or from its end if negative.</param>
 internal sealed record MagicSignature(string What, long OffsetBytes, byte[] Magic)
 {
-    /// <summary>All within <see cref="HeadBytes"/> of the start or <see cref="TailBytes"/> of the end.</summary>
+    /// <summary>The known signatures, all within <see cref="HeadBytes"/> of the start or <see cref="TailBytes"/> of the end.</summary>
     public static readonly MagicSignature[] All =
     [
         new("ext2/3/4 file system", 1024 + 56, [0x53, 0xef]),

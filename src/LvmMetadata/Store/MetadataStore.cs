@@ -42,7 +42,7 @@ public sealed class MetadataStore
     /// <param name="pvs">All physical volumes of the group.</param>
     /// <param name="clock">Supplies the time stamps in the text.</param>
     /// <param name="host">This host's name in the text.</param>
-    /// <param name="othersElsewhere">As in <see cref="MetadataReader.ReadAsync"/>.</param>
+    /// <param name="othersElsewhere">Allows physical volumes other than the first to be omitted.</param>
     /// <exception cref="IOException">A device failed.</exception>
     public static async ValueTask<OpenOutcome> OpenAsync(IReadOnlyList<IPvArea> pvs, TimeProvider clock, string host, bool othersElsewhere = false)
     {
@@ -129,7 +129,7 @@ public sealed class MetadataStore
         return await store.RollForwardAsync(read, kept, seqno, guard, $"restore what was kept of seqno {kept.Seqno}", isFirst: true);
     }
 
-    /// <param name="draft">Based on <see cref="Current"/>.</param>
+    /// <param name="draft">The changes to commit, which must be based on <see cref="Current"/>.</param>
     /// <param name="description">A description of the change, which is recorded in the text.</param>
     public async ValueTask<CommitOutcome> CommitAsync(VolumeGroupDraft draft, IWriteGuard guard, string description)
     {
@@ -159,7 +159,7 @@ public sealed class MetadataStore
     /// Recovers from a <see cref="CommitOutcome.ForeignWrite"/>: rereads the metadata, and commits either the text in memory (R6) or the
     /// validated foreign one (R22) with a higher seqno.
     /// </summary>
-    /// <param name="check">As in <see cref="TakeOverAsync"/>.</param>
+    /// <param name="check">Validates a foreign text; see <see cref="TakeOverAsync"/>.</param>
     public async ValueTask<TakeOverOutcome> AdoptForeignAsync(IWriteGuard guard, Func<VolumeGroup, VolumeGroup, string?>? check = null)
     {
         using var _ = Enter();
@@ -253,7 +253,9 @@ public sealed class MetadataStore
     private bool IsSettled(VolumeGroupRead read) =>
         read is { Copies: [{ State: CopyState.Current }, { State: CopyState.Current }] } && read.Group?.Version == Current.Version;
 
-    /// <summary>R42: a former SPM's label may land late, but only on a device that has grown beyond its last copy.</summary>
+    /// <summary>
+    /// R42: detects a former SPM's late label write that moved the second copy, which is possible only on an enlarged device.
+    /// </summary>
     private async ValueTask<string?> FindMovedCopyAsync() =>
         copies is [.., var last] && last.Area.OffsetBytes + last.Area.SizeBytes < last.Pv.SizeBytes
         && await PvScan.HasMovedAsync(last.Pv, last.Area) ? $"{last.Where}: the label no longer names this area" : null;

@@ -14,7 +14,7 @@ internal sealed class MetadataWriter
     /// <summary>Null where no journal is kept.</summary>
     public ICommitJournal? Journal { get; set; }
 
-    /// <summary>R35: a deposed writer's text in each copy.</summary>
+    /// <summary>R35: the position of a deposed SPM's text in each copy, which new texts must avoid.</summary>
     public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Spared { get; set; } = [];
 
     /// <param name="copies">All copies in use; on success, they are updated with the new locations.</param>

@@ -10,6 +10,6 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// </param>
 public sealed record TakeOverBasis(ICommitJournal? Journal, string? Objection = null, Func<VolumeGroupDraft, string?>? Reapply = null)
 {
-    /// <summary>R35: texts from <see cref="MetadataStore.Texts"/> whose deposed writer may still be running.</summary>
+    /// <summary>R35: the positions of a deposed SPM's texts, which new texts must avoid because that SPM may still be writing.</summary>
     public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Spared { get; init; } = [];
 }

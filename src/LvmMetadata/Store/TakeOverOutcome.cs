@@ -37,6 +37,6 @@ public abstract record TakeOverOutcome
     /// <summary>No header was written, for example because the metadata is invalid or read-only.</summary>
     public sealed record NotIssued(string Reason) : TakeOverOutcome;
 
-    /// <summary>As <see cref="CommitOutcome.Unknown"/>.</summary>
+    /// <summary>A write was issued but not confirmed, so the takeover may or may not take effect.</summary>
     public sealed record Unknown(string Reason) : TakeOverOutcome;
 }

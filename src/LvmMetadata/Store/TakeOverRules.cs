@@ -38,7 +38,7 @@ internal static class TakeOverRules
         var highest = read.Copies.Select(copy => copy.Version?.Epoch ?? 0).Append(kept.Epoch ?? 0).Max();
         if (guard.Epoch <= highest)
         {
-            return new TakeOverOutcome.EpochNotAbove(highest); // R22
+            return new TakeOverOutcome.EpochNotAbove(highest); // R22: epochs only increase
         }
         return (devices ?? kept.WriteRefusal) is { } problem ? new TakeOverOutcome.NotIssued(problem) : null;
     }
@@ -60,7 +60,7 @@ internal static class TakeOverRules
         return seqno <= uint.MaxValue ? (uint)seqno : null;
     }
 
-    /// <summary>R3: max seen + 2 × (new epoch − epoch of that copy).</summary>
+    /// <summary>R3: an epoch's first seqno: the maximum, over all copies, of seqno + 2 × (new epoch − epoch of that copy).</summary>
     /// <returns>Null when the number does not fit 32 bits.</returns>
     public static uint? FirstSeqno(VolumeGroupRead read, ulong epoch)
     {

@@ -4,8 +4,8 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <param name="OffsetBytes">From the start of the device.</param>
-/// <param name="Crc">Of the text as it was read. Nothing has verified it unless <paramref name="IsCommitted"/> is set.</param>
+/// <param name="OffsetBytes">The text's offset from the start of the device.</param>
+/// <param name="Crc">The checksum of the text as read. It is unverified unless <paramref name="IsCommitted"/> is set.</param>
 /// <param name="IsCommitted">An intact header points to the text.</param>
 public sealed record SalvagedText(VolumeGroup Group, long OffsetBytes, uint Crc, bool IsCommitted);
 
@@ -14,7 +14,7 @@ public static class TextSalvage
 {
     private const int ChunkBytes = 1 << 20, TextsPerGroup = 4;
 
-    /// <summary>From the end of the group's name to the end of its UUID.</summary>
+    /// <summary>The number of bytes in a text from the end of the group's name to the end of its UUID.</summary>
     private const int UuidLineBytes = 47;
 
     /// <returns>The newest texts of each volume group that has used the area.</returns>

@@ -2,9 +2,9 @@ namespace OvirtSpm.LvmMetadata.Text;
 
 /// <summary>Cuts a text into the tokens of LVM's configuration language.</summary>
 /// <remarks>
-/// White space and <c>#</c> comments separate; <c>{ } [ ] , =</c> stand alone. In a value: double-quoted (<c>\"</c> and <c>\\</c>
-/// are escapes), single-quoted, a number (sign, digits, one point), or a bare word ended by white space or <c># = { }</c>, so that
-/// it swallows commas. Elsewhere: a name, ended likewise, or quoted. A NUL ends the text.
+/// White space and <c>#</c> comments separate tokens. A value is a double-quoted string (with the escapes <c>\"</c> and <c>\\</c>), a
+/// single-quoted string, a number or a bare word; a name is quoted or bare. A bare word ends only at white space or <c># = { }</c>, so it
+/// may contain commas.
 /// </remarks>
 internal ref struct ConfigLexer(ReadOnlySpan<byte> text)
 {
@@ -35,7 +35,7 @@ internal ref struct ConfigLexer(ReadOnlySpan<byte> text)
         return 0;
     }
 
-    /// <returns>What is wrong, or null.</returns>
+    /// <returns>The syntax error, or null.</returns>
     public string? ReadName(out int start, out int length)
     {
         if (Position < text.Length && text[Position] is (byte)'"' or (byte)'\'')
@@ -48,7 +48,7 @@ internal ref struct ConfigLexer(ReadOnlySpan<byte> text)
         return length > 0 ? null : "a name is missing";
     }
 
-    /// <returns>What is wrong, or null.</returns>
+    /// <returns>The syntax error, or null.</returns>
     public string? ReadScalar(out ConfigNodeKind kind, out int start, out int length)
     {
         var c = Position < text.Length ? text[Position] : (byte)0;

@@ -40,7 +40,7 @@ internal sealed class ConfigTree : IDisposable
 
     public string NameText(int node) => Encoding.UTF8.GetString(Name(node));
 
-    /// <summary>The bytes from the end of the element before it to its own end.</summary>
+    /// <summary>The text of a node, including the white space and comments before it.</summary>
     public ReadOnlyMemory<byte> Whole(int node) => Source[nodes[node].Lead..nodes[node].End];
 
     public bool IsSection(int node) => nodes[node].Kind == ConfigNodeKind.Section;

@@ -33,7 +33,7 @@ internal sealed class ConfigWriter
         return this;
     }
 
-    /// <summary>In double quotes, with quotes and backslashes escaped.</summary>
+    /// <summary>Writes the text in double quotes, escaping quotes and backslashes.</summary>
     public ConfigWriter Quoted(string text)
     {
         Raw("\""u8);
@@ -41,7 +41,7 @@ internal sealed class ConfigWriter
         return Raw("\""u8);
     }
 
-    /// <summary><c>["a", "b"]</c></summary>
+    /// <summary>Writes an array of strings, such as <c>["a", "b"]</c>.</summary>
     public ConfigWriter QuotedList(IEnumerable<string> texts)
     {
         Raw("["u8);

@@ -22,10 +22,10 @@ public sealed record BlockState(
     string RunStatus, IReadOnlyDictionary<string, NodeDescription> Nodes, IReadOnlyDictionary<string, long> HighestBytes,
     IReadOnlyDictionary<string, string> Below, IReadOnlyList<DeviceStatus> Devices)
 {
-    /// <summary>Node of a device → the file names of the images below its top image.</summary>
+    /// <summary>Maps each device's node name to the file names of its backing images.</summary>
     public ILookup<string, string> Backing { get; init; } = BackingOf(default);
 
-    /// <summary>Summed over all nodes; it only serves to detect a change.</summary>
+    /// <summary>The number of internal qcow2 snapshots, summed over all nodes. Used only to detect a change.</summary>
     public int InternalSnapshots { get; init; }
 
     /// <summary>The sockets, devices and files that the guest has open.</summary>

@@ -75,7 +75,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
             throw new QmpSessionException("its manager has changed its state");
     }
 
-    /// <summary>The manager may have resumed, paused or migrated the guest since the last connection.</summary>
+    /// <summary>Runs the action only if the guest is still paused on an I/O error: its manager may have resumed or migrated it.</summary>
     private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => TalkAsync(async qemu =>
     {
         var isPaused = (await qemu.RunStateAsync(default)).RunStatus == "io-error";

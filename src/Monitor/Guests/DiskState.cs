@@ -6,7 +6,7 @@ namespace OvirtSpm.Monitor.Guests;
 /// <param name="NodeName">The block node at the protocol layer, whose offsets are offsets in the volume.</param>
 /// <param name="PausedForSpace">QEMU paused the guest because a write to this disk failed with ENOSPC.</param>
 /// <param name="Failed">QEMU paused the guest because of any other I/O error on this disk.</param>
-/// <param name="ThresholdBytes">Null when none is set.</param>
+/// <param name="ThresholdBytes">The write threshold that is set in QEMU; null for none.</param>
 /// <param name="LastLatency">The time from the threshold event until the larger size was usable; null before the first extend.</param>
 /// <param name="ExtendLatency">
 /// The slowly decaying maximum of the latencies, which the growth policy uses; zero before the first extend.

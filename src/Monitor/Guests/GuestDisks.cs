@@ -16,7 +16,7 @@ internal sealed class GuestDisks(
 
     public bool AllPausedHaveSpace => disks.All(disk => !disk.FoundPaused && (!disk.Attached || disk.Watch.HasSpace));
 
-    /// <summary>The size that the guest sees of each volume that is the top of a disk.</summary>
+    /// <summary>The virtual size of each writable disk, keyed by its top volume.</summary>
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; private set; } = new Dictionary<VolumeKey, long>();
 
     /// <summary>The uppermost volume of each writable disk whose top image is not a volume, as after an external snapshot.</summary>

@@ -5,7 +5,7 @@ namespace OvirtSpm.Monitor.Guests;
 /// <summary>One guest as its watch sees it.</summary>
 /// <param name="Connected">A QMP session is open and the disks were read in it.</param>
 /// <param name="RunStatus">QEMU's run status: running, io-error, paused…; "unknown" without a session.</param>
-/// <param name="Detail">Why it is not connected, or not resumed; empty otherwise.</param>
+/// <param name="Detail">Why the watch is not connected, or why the guest is not resumed; empty otherwise.</param>
 /// <param name="Sessions">The number of sessions opened so far; more than 1 means that the watch has reconnected.</param>
 /// <param name="IsPausedOnError">The guest is paused on an I/O error on a disk of this pool.</param>
 public sealed record GuestState(

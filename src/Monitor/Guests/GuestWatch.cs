@@ -32,7 +32,7 @@ public sealed partial class GuestWatch
     private volatile GuestState state;
 
     /// <param name="transport">Connects to a dedicated QMP socket, because QEMU serves one client per socket.</param>
-    /// <param name="findVolume">Which volume a node is the protocol layer of; null for every node that is none.</param>
+    /// <param name="findVolume">Maps a protocol node to the volume that it has open; returns null for any other node.</param>
     public GuestWatch(
         IQmpTransport transport, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage, GrowthRule policy,
         TimeProvider clock, MonitorInstruments instruments, GuestWatchOptions? options = null)
@@ -58,7 +58,7 @@ public sealed partial class GuestWatch
     /// <summary>The detail of a watch whose monitor lacks the commands of a virtual machine.</summary>
     public const string NoGuest = "this QMP socket belongs to no guest, but for example to qemu-storage-daemon";
 
-    /// <summary>Snapshot; safe to read from anywhere.</summary>
+    /// <summary>The latest state of the guest; safe to read from any thread.</summary>
     public GuestState State => state;
 
     /// <summary>Raised from the loop after <see cref="State"/> is updated. Handlers must not block.</summary>

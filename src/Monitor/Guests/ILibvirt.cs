@@ -16,7 +16,7 @@ public static class LibvirtAddress
 
     public static string Of(Guid domain) => $"{Scheme}{domain}";
 
-    /// <returns>Null for a path.</returns>
+    /// <returns>The domain's UUID; null if the address is not a valid libvirt address.</returns>
     public static Guid? DomainOf(string address) =>
         address.StartsWith(Scheme, StringComparison.Ordinal) && Guid.TryParseExact(address[Scheme.Length..], "D", out var domain)
             ? domain : null;

@@ -1,10 +1,10 @@
 namespace OvirtSpm.Monitor.Guests;
 
 /// <summary>One block node as <c>query-named-block-nodes</c> prints it.</summary>
-/// <param name="NodeName">At most 31 characters, which is too short for a UUID.</param>
+/// <param name="NodeName">QEMU's name for the node. It has at most 31 characters, which is too few for a UUID.</param>
 /// <param name="FileName">For NBD on a Unix socket <c>nbd+unix:///export?socket=/path</c>, or <c>json:{…}</c> with options
 /// an address cannot express. A format node repeats the name of the node under it.</param>
-/// <param name="WriteThresholdBytes">0 when none is set, and again after it fired; null when it is not known.</param>
+/// <param name="WriteThresholdBytes">The write threshold; 0 if none is set or it has fired, and null if it is unknown.</param>
 public sealed record NodeDescription(string NodeName, string Driver, string FileName, bool ReadOnly, long? WriteThresholdBytes)
 {
     /// <summary>

@@ -8,7 +8,7 @@ namespace OvirtSpm.Monitor.Orders;
 public sealed record BlockJob(string Id, string Type, string Status, string IoStatus, long DoneBytes, long TotalBytes, string? Error, bool IsBusy);
 
 /// <summary>Sends QMP commands over the connection of a guest's watch. They cannot be cancelled, as the outcome would be unknown.</summary>
-/// <exception cref="QmpCommandException">QEMU refused.</exception>
+/// <exception cref="QmpCommandException">QEMU rejected the command.</exception>
 /// <exception cref="QmpSessionException">The session has ended or the command timed out; it may have taken effect.</exception>
 public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> execute)
 {

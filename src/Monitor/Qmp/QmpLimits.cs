@@ -5,7 +5,9 @@ public sealed record QmpLimits
 {
     public static readonly QmpLimits Default = new();
 
-    /// <summary>Longest message. It grows with the square of a chain's length: each image's name can list all images below it.</summary>
+    /// <summary>
+    /// The maximum message size. Replies grow quadratically with chain length: each image's name can list all images below it.
+    /// </summary>
     public int MessageBytes { get; init; } = 128 * 1024 * 1024;
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace OvirtSpm.Monitor.Qmp;
 /// <summary>Parses one line into one message. Never throws.</summary>
 public static class QmpParser
 {
-    /// <summary>QEMU nests one object for each backing image. This is its own parser's limit.</summary>
+    /// <summary>Allows the same nesting depth as QEMU's own parser, because QEMU nests one object for each backing image.</summary>
     internal static readonly JsonDocumentOptions Deep = new() { MaxDepth = 1024 };
 
     /// <param name="arrivedTimestamp">Copied into the message if it is an event.</param>

@@ -21,7 +21,7 @@ public enum DiskPhase
     /// <summary>QEMU refused the threshold. The disk is polled instead, and each poll retries it.</summary>
     Unarmed,
 
-    /// <summary>At its maximum: no threshold, no extends.</summary>
+    /// <summary>The volume has reached its maximum size, so no threshold is set and no extend is requested.</summary>
     Full,
 
     /// <summary>

@@ -8,7 +8,7 @@ public sealed class SustainedGrowth(long floorBytes, TimeProvider clock)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
-    /// <summary>Oldest first: those within the window, and one before it.</summary>
+    /// <summary>The samples within the window and the last one before it, oldest first.</summary>
     private readonly List<(long Bytes, long Timestamp)> samples = [];
 
     public double BytesPerSecond { get; private set; }

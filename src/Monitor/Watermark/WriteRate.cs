@@ -10,7 +10,7 @@ public sealed class WriteRate(TimeProvider clock)
 
     private long lastBytes = -1, lastTimestamp;
 
-    /// <summary>0 until two positions are known.</summary>
+    /// <summary>The estimated rate; 0 until two offsets have been observed.</summary>
     public double BytesPerSecond { get; private set; }
 
     /// <param name="timestamp">When the offset was observed, on this instance's clock.</param>

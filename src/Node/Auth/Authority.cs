@@ -11,7 +11,7 @@ namespace OvirtSpm.Node.Auth;
 /// <remarks>Hosts do not use the CA to authenticate each other, because every former host knows its key.</remarks>
 sealed class Authority : IDisposable
 {
-    /// <summary>The longest certificate lifetime that browsers accept.</summary>
+    /// <summary>How long a server certificate stays valid after it is issued.</summary>
     static readonly TimeSpan Validity = TimeSpan.FromDays(397);
 
     /// <summary>Certificates are backdated, so that a client with a slow clock accepts them.</summary>
@@ -25,7 +25,7 @@ sealed class Authority : IDisposable
     /// <inheritdoc cref="AccessToken.Pin"/>
     public string Pin { get; }
 
-    /// <summary>False for the certificate of an earlier release.</summary>
+    /// <summary>Whether the CA certificate has the key usage extension, which earlier releases omitted.</summary>
     public bool HasKeyUsage => certificate.Extensions.OfType<X509KeyUsageExtension>().Any();
 
     public byte[] Certificate => certificate.RawData;
@@ -44,13 +44,13 @@ sealed class Authority : IDisposable
         }
         var request = new CertificateRequest($"CN=ovirt-spm pool {pool}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
-        // RFC 5280, 4.2.1.3: strict clients, such as Python 3.13, reject an authority without it.
+        // RFC 5280, 4.2.1.3: strict clients, such as Python 3.13, reject a CA without the key usage extension.
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return new Authority(key, request.CreateSelfSigned(begin, new DateTimeOffset(9999, 1, 1, 0, 0, 0, TimeSpan.Zero)));
     }
 
-    /// <returns>Null when this is not the certificate's key.</returns>
+    /// <returns>Null if the private key is unreadable or does not match the certificate.</returns>
     public static Authority? Of(string pem, byte[] certificate)
     {
         var (key, shown) = (ECDsa.Create(), X509CertificateLoader.LoadCertificate(certificate));

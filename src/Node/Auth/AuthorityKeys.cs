@@ -23,7 +23,7 @@ sealed class AuthorityKeys(IMembers members, Membership membership)
         }
     }
 
-    /// <returns>Null when that host does not have it, or does not answer.</returns>
+    /// <returns>The CA key; null if that host does not have it or does not respond.</returns>
     async Task<string?> AskAsync(Uri address, CancellationToken stop)
     {
         try

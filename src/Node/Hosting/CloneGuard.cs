@@ -2,8 +2,8 @@ namespace OvirtSpm.Node.Hosting;
 
 /// <summary>R50: verifies that another host uses this node's storage, and not the original of which it is a clone.</summary>
 /// <remarks>
-/// A renewal on this storage proves it, but may take 2 T to appear. A node that has just started therefore asks the host for the
-/// leases on its storage, which every release reports, and looks for its own.
+/// Seeing the host renew on this storage is proof, but may take 2 T. A node that has just started therefore requests the host's view of the
+/// leases, which every release reports, and looks for its own lease there.
 /// </remarks>
 /// <param name="readLeasesAt">Queries the node at a URL.</param>
 sealed class CloneGuard(Membership membership, Func<string, Task<HeldLeasesReply>> readLeasesAt, TimeProvider clock)

@@ -45,7 +45,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>Monitors the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 
-    /// <summary>Null where guests open files themselves.</summary>
+    /// <summary>The path of guest I/O to the LUN; null where guests open files directly.</summary>
     public DataPathReply? DataPath { get; init; }
 
     /// <summary>The pool's event log.</summary>
@@ -59,10 +59,10 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public LeaderState Leader => leader;
 
-    /// <summary>Null in the simulation, which has no clones.</summary>
+    /// <summary>R50: detects that this node runs on a clone of the storage; null in the simulation.</summary>
     public CloneGuard? Clones { get; init; }
 
-    /// <summary>Null where there is no address.</summary>
+    /// <summary>Checks that other hosts can use this node's address; null if it has none.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
     /// <summary>Authenticates remote clients; null if they are not served.</summary>

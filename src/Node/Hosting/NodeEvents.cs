@@ -40,7 +40,7 @@ sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvi
             {
                 return known;
             }
-            // Some may have been recorded since.
+            // Skip the queued events that have been stored in the meantime.
             var recorded = known.Select(one => (one.Time, one.Text)).ToHashSet();
             return asked.Choose([.. known, .. waiting.Where(one => !recorded.Contains((one.Time, one.Text)))]);
         }

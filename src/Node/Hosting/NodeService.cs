@@ -68,7 +68,7 @@ sealed class NodeService : INodeService
         var record = seen is { OwnerId: > 0 } ? node.Membership.RecordOf(seen.OwnerId, seen.Generation) : null;
         var (term, silence) = (node.SpmRole?.Term, node.Leader.Search.SilenceOf(seen));
         var margin = node.Membership.Keeper?.Deadline.Margin.TotalSeconds ?? double.NegativeInfinity;
-        // R50: clients send transfers straight to this address.
+        // R50: report the SPM's address only once it is verified, because clients send transfers straight to it.
         var spmUrl = record is not null && node.Clones?.Objection(record) is null ? record.Url : null;
         var space = node.Pool?.Space();
         var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);

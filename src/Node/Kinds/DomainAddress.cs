@@ -10,9 +10,9 @@ sealed record DomainAddress(string Given, int? SectorSize = null, IReadOnlyList<
     /// <summary>A name that is valid in any working directory.</summary>
     public static string FullName(string given) => given.StartsWith(WwidPrefix, StringComparison.Ordinal) ? given : Path.GetFullPath(given);
 
-    /// <summary>For commands that need a LUN.</summary>
+    /// <summary>Rejects a directory, for commands that need a LUN.</summary>
     /// <param name="why">Completes the sentence "a file domain …", and names an alternative.</param>
-    /// <exception cref="Refusal">It is a directory.</exception>
+    /// <exception cref="Refusal">The path is a directory.</exception>
     public static void RefuseDirectory(string given, string why)
     {
         if (Directory.Exists(given))

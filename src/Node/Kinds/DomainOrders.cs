@@ -17,7 +17,7 @@ sealed record NewDomain(
 }
 
 /// <summary>The options of <c>spm domain adopt</c>.</summary>
-/// <param name="HasWatchdogTimeout">The user specified it.</param>
+/// <param name="HasWatchdogTimeout">The user specified the watchdog timeout.</param>
 /// <param name="Yes">False: only show what would be done.</param>
 sealed record Adoption(AdoptionOptions Options, bool HasWatchdogTimeout, string? PoolSize, bool Yes, bool Json)
 {

@@ -17,14 +17,14 @@ abstract class DomainPlace
     /// <summary>Opens the domain for a node.</summary>
     public abstract Task<IDomainRuntime> AttachAsync(NodeServices node, CancellationToken stop);
 
-    /// <summary>For read-only requests, which take no lease or lock.</summary>
+    /// <summary>Opens the domain for read-only requests, which take no lease or lock.</summary>
     public abstract IStoragePool OpenReader();
 
-    /// <summary>For requests that change a domain on which no node runs.</summary>
+    /// <summary>Opens the domain for changes while no node runs.</summary>
     /// <param name="wait">If the SPM appears dead, wait until that is proven.</param>
     public abstract IStoragePool OpenOffline(bool wait);
 
-    /// <summary>For imports and exports without a node.</summary>
+    /// <summary>Opens the domain for imports and exports without a node.</summary>
     public abstract IFileTransfer OpenTransfer(bool wait);
 
     /// <summary>Exports a disk without writing to the domain.</summary>
@@ -36,11 +36,11 @@ abstract class DomainPlace
 
     public virtual Task<VolumeReply> DeactivateAsync(string volume, bool force, CancellationToken stop) => throw Lacks("this command");
 
-    /// <summary>For <c>spm image end</c>.</summary>
-    /// <param name="volume">Null for every cow volume.</param>
+    /// <summary>Finds where the qcow2 images end within their volumes, for <c>spm image end</c>.</summary>
+    /// <param name="volume">The volume to examine; null for all cow volumes.</param>
     public virtual Task<IReadOnlyList<VolumeEnd>> FindImageEndsAsync(string? volume) => throw Lacks("'spm image end'");
 
-    /// <summary>For <c>spm doctor</c>. Writes nothing.</summary>
+    /// <summary>Checks this host's access to the storage, for <c>spm doctor</c>. Writes nothing.</summary>
     public abstract Task<IReadOnlyList<Finding>> CheckHostAsync();
 
     /// <summary>What this host knows about why the storage does not respond; null if nothing.</summary>

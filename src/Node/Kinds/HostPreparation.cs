@@ -1,7 +1,7 @@
 namespace OvirtSpm.Node.Kinds;
 
 /// <summary>What a host needs before a node can serve a domain.</summary>
-/// <param name="Location">For the settings: a name that survives a reboot.</param>
+/// <param name="Location">The domain's location for the settings file, in a form that survives a reboot.</param>
 sealed record HostPreparation(string Location, bool NeedsWatchdog = false)
 {
     /// <summary>Rows for the plan that the user confirms.</summary>

@@ -8,11 +8,11 @@ interface IStorageKind
     /// <summary>The value of <c>--kind</c>.</summary>
     string Name { get; }
 
-    /// <summary>For the help text of <c>--kind</c>.</summary>
+    /// <summary>A short description for the help text of <c>--kind</c>.</summary>
     string Summary { get; }
 
     /// <returns>Null if the address is not of this kind.</returns>
-    /// <exception cref="Refusal">It is of this kind, but does not identify exactly one domain.</exception>
+    /// <exception cref="Refusal">The address is of this kind, but does not identify exactly one domain.</exception>
     DomainPlace? Find(DomainAddress address);
 
     /// <exception cref="Refusal">The address or an option does not suit this kind, or the storage is in use.</exception>
@@ -25,10 +25,10 @@ interface IStorageKind
         given!.Contains(':') && !Path.Exists(given) ? given : Path.TrimEndingDirectorySeparator(Path.GetFullPath(given))));
 
     /// <summary>Completes an interrupted <c>spm domain remove</c>, after which <see cref="Find"/> may no longer see a domain.</summary>
-    /// <returns>False if there was none at this address.</returns>
+    /// <returns>False if no interrupted removal was found at this address.</returns>
     Task<bool> FinishRemovalAsync(DomainAddress address) => Task.FromResult(false);
 
     /// <param name="name">The words after <c>spm</c>, such as <c>host setup</c>.</param>
-    /// <returns>Null unless it is a command that only this kind has.</returns>
+    /// <returns>The command, if it is specific to this storage kind; otherwise null.</returns>
     Command? CreateCommand(string name) => null;
 }

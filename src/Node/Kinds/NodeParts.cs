@@ -51,7 +51,7 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     /// <summary>Rehearses a takeover and a commit in memory, see <see cref="TakeoverWarmup"/>.</summary>
     public Func<PoolFence, TimeProvider, Task<bool>> WarmUpCommit { get; init; } = (_, _) => Task.FromResult(true);
 
-    /// <summary>Null where guests open files themselves.</summary>
+    /// <summary>The path of guest I/O to the LUN; null where guests open files directly.</summary>
     public DataPathReply? DataPath { get; init; }
 
     /// <summary>

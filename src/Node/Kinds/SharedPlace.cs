@@ -81,7 +81,7 @@ abstract class SharedPlace : DomainPlace
         await OrCloseAsync(await OpenControlAreaAsync(readOnly: false), area =>
             OfflineLease.TakeAsync(area, CommandPorts.Offline() with { Report = report }, name, wait, stop, onlyFromTheDead));
 
-    /// <summary>Opens something that takes ownership of <paramref name="owned"/>, and closes that if it fails.</summary>
+    /// <summary>Passes ownership of <paramref name="owned"/> to <paramref name="open"/>, and disposes it if that call fails.</summary>
     protected static async Task<T> OrCloseAsync<TOwned, T>(TOwned owned, Func<TOwned, Task<T>> open) where TOwned : IDisposable
     {
         try

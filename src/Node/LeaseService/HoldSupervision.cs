@@ -31,7 +31,7 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
                 }
                 while (!command.Exited.IsCompleted)
                 {
-                    // Also kill the processes that it forked in the meantime.
+                    // Also kill the processes that the command forked in the meantime.
                     command.Kill();
                     await Task.WhenAny(command.Exited, Task.Delay(KillAgain, clock));
                 }
@@ -56,7 +56,7 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
             var delay = Task.Delay(HoldPlan.NextCheck(margin, lease.IoTimeout), clock);
             await (asked ? Task.WhenAny(command.Exited, lease.Lost, delay) : Task.WhenAny(command.Exited, lease.Lost, delay, ended.Task));
         }
-        // R8: this throws if some of its processes may still be running, even after the lease was lost. The lease must then not be
+        // R8: this throws if the command's processes may still be running, even after the lease was lost. The lease must then not be
         // released.
         var code = await command.Exited;
         return lost ? null : code;

@@ -3,13 +3,13 @@ namespace OvirtSpm.Node.LeaseService;
 /// <summary>A command that runs under a lease, in a process group of its own.</summary>
 interface IHeldCommand
 {
-    /// <summary>Its exit code; 128 + n when signal n ended it.</summary>
+    /// <summary>The command's exit code; 128 + n if signal n killed it.</summary>
     Task<int> Exited { get; }
 
-    /// <summary>Sends SIGTERM to its process group.</summary>
+    /// <summary>Sends SIGTERM to the command's process group.</summary>
     void Terminate();
 
-    /// <summary>Sends SIGKILL to its process group, and to all other descendants that can be found.</summary>
+    /// <summary>Sends SIGKILL to the command's process group, and to all other descendants that can be found.</summary>
     void Kill();
 
     /// <summary>

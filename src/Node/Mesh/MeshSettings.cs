@@ -4,7 +4,7 @@ using Akka.Configuration;
 namespace OvirtSpm.Node.Mesh;
 
 /// <summary>This host's messaging endpoint.</summary>
-/// <param name="Bind">The address that it listens on.</param>
+/// <param name="Bind">The address to listen on.</param>
 /// <param name="Advertised">The advertised host name or address. Akka drops messages that are sent to any other.</param>
 /// <param name="Port">0 lets the kernel choose.</param>
 sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
@@ -12,7 +12,7 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
     /// <summary>Large enough for an extend reply with thousands of segments. Larger messages are rejected before they are read.</summary>
     public const int LargestMessageBytes = 4 << 20;
 
-    /// <summary>See <see cref="MeshAdmission"/>.</summary>
+    /// <summary>The limit on new connections per handshake timeout; see <see cref="MeshAdmission"/>.</summary>
     public int ConnectionsPerPeriod { get; init; } = ConnectionLimit.OfThisProcess() / 2;
 
     static readonly string assembly = typeof(MeshSettings).Assembly.GetName().Name!;

@@ -114,7 +114,7 @@ public sealed class NodeMetrics : IDisposable
 
     public Histogram<double> CommitRequests { get; }
 
-    /// <summary>Tag <c>outcome</c>; use <see cref="Extended"/>.</summary>
+    /// <summary>Counts extend requests by <c>outcome</c>. Record them with <see cref="Extended"/>.</summary>
     public Counter<long> Extends { get; }
 
     public Counter<long> ForeignWrites { get; }
@@ -122,7 +122,7 @@ public sealed class NodeMetrics : IDisposable
     /// <summary>R6: late writes of a former SPM, detected by the periodic header check or by a commit.</summary>
     public Counter<long> StaleWrites { get; }
 
-    /// <summary>Tag <c>kind</c>; use <see cref="CountEvent"/>.</summary>
+    /// <summary>Counts events by <c>kind</c>. Record them with <see cref="CountEvent"/>.</summary>
     public Counter<long> Events { get; }
 
     public Counter<long> EventsDropped { get; }

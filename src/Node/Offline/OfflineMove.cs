@@ -16,7 +16,7 @@ sealed record MoveEnd(
 /// <summary>Moves a volume between two domains, as the SPM of both for as long as that takes.</summary>
 static class OfflineMove
 {
-    /// <exception cref="Refusal">A node is SPM of one of them, or the volume cannot be moved.</exception>
+    /// <exception cref="Refusal">A node is the SPM of either domain, or the volume cannot be moved.</exception>
     public static async Task<VolumeReply> RunAsync(
         MoveEnd from, MoveEnd to, OfflinePorts ports, string reference, bool wait, IProgress<double> progress, CancellationToken stop)
     {

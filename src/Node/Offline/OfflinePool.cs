@@ -62,7 +62,7 @@ sealed class OfflinePool : IStoragePool
         await spm.DisposeAsync();
     }
 
-    /// <summary>R23: fails if a host without an ovirt-spm record holds a host id, unless it is proven dead.</summary>
+    /// <summary>R23: fails if a host without an ovirt-spm record holds a host id, unless that generation ends during the wait.</summary>
     static async Task RefuseStrangersAsync(
         IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
     {

@@ -88,7 +88,7 @@ sealed class OfflineSpm : IAsyncDisposable
         renewing.Dispose();
     }
 
-    /// <summary>R37: an offline command is never interim.</summary>
+    /// <summary>R37: an offline command is never an interim SPM, so it waits or fails while a deposed SPM may still write.</summary>
     async Task AwaitDeposedAsync(PoolFence under, bool wait, CancellationToken stop)
     {
         await Membership.Terms.AnnounceAsync(under);

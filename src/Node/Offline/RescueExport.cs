@@ -6,7 +6,7 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.Node.Offline;
 
 /// <summary>A disk as it is stored at one moment.</summary>
-/// <param name="Stamp">Differs from that of an earlier reading if the disk has changed since.</param>
+/// <param name="Stamp">A fingerprint of the disk, compared between two reads to detect changes.</param>
 sealed record StoredDisk(IExtentSpace Space, IReadOnlyList<ImageLayer> Chain, string Stamp)
 {
     /// <summary>The hosts on which the disk is recorded as active.</summary>
@@ -19,7 +19,7 @@ sealed record StoredDisk(IExtentSpace Space, IReadOnlyList<ImageLayer> Chain, st
 /// <summary>
 /// Exports a disk without a lease or lock, and so without writing to its domain, which may be a clone or belong to oVirt.
 /// </summary>
-/// <remarks>Nothing keeps a guest from writing meanwhile. The export therefore fails if the disk has changed by its end.</remarks>
+/// <remarks>Nothing keeps a guest from writing meanwhile, so the export fails if the disk changed while it was being read.</remarks>
 sealed record RescueExport(string Volume, string File, DiskFormat Format, IProgress<double> Progress)
 {
     /// <summary>A volume and its parents.</summary>

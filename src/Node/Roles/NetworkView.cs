@@ -5,7 +5,7 @@ namespace OvirtSpm.Node.Roles;
 /// Each host publishes its count on the LUN, and republishes it while any host is unreachable. Old reports are ignored: the host may have
 /// died since, or the same switch failure may have isolated it too.
 /// </remarks>
-/// <param name="Others">The number of other live hosts that have published a messaging address.</param>
+/// <param name="Others">The number of other live hosts with a messaging address that this host monitors; a sample in a large pool.</param>
 /// <param name="Reached">How many of them this host reaches, according to its own heartbeats rather than gossip.</param>
 /// <param name="MostReachedElsewhere">The highest count recently published by a host that may become SPM; 0 if there is none.</param>
 sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
@@ -27,7 +27,7 @@ sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
 }
 
 /// <summary>Another live host that has published a messaging address.</summary>
-/// <param name="MayLead">It is not in maintenance.</param>
+/// <param name="MayLead">The host is not in maintenance.</param>
 /// <param name="Reaches">The number of hosts that it reports reaching.</param>
 /// <param name="ReportAge">The maximum age of that report, by this host's clock (see <see cref="NetworkReports"/>).</param>
 readonly record struct SeenHost(bool IsReached, bool MayLead, int Reaches, TimeSpan ReportAge);

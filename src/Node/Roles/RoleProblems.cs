@@ -88,6 +88,6 @@ enum RoleProblem
     /// <summary>R32: messages do not reach the others.</summary>
     Network,
 
-    /// <summary>R36: a host keeps the SPM from being deposed.</summary>
+    /// <summary>R36: a host prevents quick takeover.</summary>
     QuickTakeover,
 }

@@ -19,7 +19,7 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
 
     public static readonly TimeSpan Again = TimeSpan.FromSeconds(60);
 
-    /// <summary>Why this machine may sleep at any moment; null while the lock is held.</summary>
+    /// <summary>A warning that an expected sleep inhibitor is unavailable; otherwise null.</summary>
     public string? Problem { get; private set; }
 
     public async Task RunAsync(CancellationToken stop)

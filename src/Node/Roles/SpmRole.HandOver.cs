@@ -18,7 +18,7 @@ sealed partial class SpmRole
 
     /// <summary>Asks this SPM to step down.</summary>
     /// <returns>A task that completes when the lease has been released or the handover has failed.</returns>
-    /// <exception cref="Refusal">It is not SPM, or is stepping down already.</exception>
+    /// <exception cref="Refusal">This host is not the SPM, or a handover is already pending.</exception>
     public Task<HandOverEnd> HandOverAsync(int? to, string why)
     {
         var wanted = new HandOverOrder(to, why);

@@ -16,7 +16,7 @@ sealed partial class SpmRole
     HandOverOrder? order;
     bool steppedDown;
 
-    /// <summary>The term ended only so that another could begin.</summary>
+    /// <summary>This host ended its term only to start a new one, so it campaigns again without a pause.</summary>
     bool isOutdated;
 
     /// <summary>R25: the time before the deadline that is reserved for ending the term cleanly.</summary>
@@ -188,7 +188,7 @@ sealed partial class SpmRole
     void NoteTerm(ulong epoch, bool isInterim)
     {
         steppedDown = false;
-        // This generation has already logged the end of its own earlier term.
+        // Log how the previous term ended, unless it was this generation's own, which is already logged.
         if (former is { } seen && (seen.OwnerId, seen.Generation) != (membership.Identity.HostId, membership.Generation))
         {
             var host = membership.Keeper?.Hosts.Find(seen.OwnerId);

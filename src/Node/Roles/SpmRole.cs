@@ -113,7 +113,7 @@ sealed partial class SpmRole(
         Role = RoleName.Joining;
     }
 
-    /// <returns>As <see cref="LeadAsync"/>.</returns>
+    /// <returns>R22: the version that the next attempt must exceed, and whether the takeover failed.</returns>
     async Task<(ulong MinimumVersion, bool Failed)> CampaignAsync(
         ResourceLease lease, ulong minimumVersion, ulong depose, Task<LeaseLost> lost, CancellationToken stop)
     {

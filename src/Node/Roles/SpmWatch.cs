@@ -7,10 +7,10 @@ enum SpmCondition
     /// <summary>There is no sign that the SPM's term has ended.</summary>
     Stays,
 
-    /// <summary>It has released its host id, or its node has restarted.</summary>
+    /// <summary>The SPM has released its host id, or its node has restarted.</summary>
     HasLeft,
 
-    /// <summary>Its term is open and it is silent: it may be deposed.</summary>
+    /// <summary>The SPM has stopped renewing during a term that allows quick takeover, so it may be deposed.</summary>
     Suspected,
 }
 

@@ -16,8 +16,8 @@ static class NodeUnit
 
     public static bool Exists(string unit) => Directory.Exists("/run/systemd/system") && Run("cat", unit).ExitCode == 0;
 
-    /// <summary>Starts it now and at every boot; returns when the node holds its host id.</summary>
-    /// <exception cref="Refusal">It does not start.</exception>
+    /// <summary>Enables and starts the unit, and returns when the node holds its host id.</summary>
+    /// <exception cref="Refusal">The unit failed to start, or the node exited before it had joined.</exception>
     public static void Start(string unit = Name)
     {
         Control(unit, "enable", "--now");

@@ -53,7 +53,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
     /// <param name="inherit">Takes the lock that the command inherits.</param>
     /// <param name="hasHeirs">Returns whether any other process still holds that lock.</param>
     /// <param name="started">Called as soon as the command is running, even if the rest of the setup fails.</param>
-    /// <exception cref="Refusal">It cannot be started.</exception>
+    /// <exception cref="Refusal">The lease is already lost, or the command cannot be started.</exception>
     /// <exception cref="IOException">The command started, but was killed because it could not be supervised.</exception>
     public static HeldCommand Start(IReadOnlyList<string> words, IHeldLease lease, Func<InheritedLock> inherit, Func<bool> hasHeirs, Action? started = null)
     {

@@ -87,7 +87,7 @@ sealed class LogindSleep(string address, string who) : ISleepInhibitor
             }
             catch
             {
-                // A lock that arrives late must not delay sleep until it is finalized.
+                // Close a lock that arrives late, or it would delay every suspend until it is garbage collected.
                 _ = call.ContinueWith(late => late.Result.Dispose(),
                     CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
                 throw;

@@ -130,7 +130,7 @@ static class NodeComposition
         {
             Kept = Kept(options, controlArea, log),
         }),
-        // Earlier releases reject a host record with a kind that they do not know.
+        // Publish watchdog-mux as a device, because earlier releases reject a host record with an unknown watchdog kind.
         "pve" => (WatchdogKind.Device, new MuxWatchdog(MuxWatchdog.DefaultSocket, ThisHost.BootClock, log)
         {
             Kept = Kept(options, controlArea, log),

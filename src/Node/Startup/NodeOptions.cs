@@ -22,7 +22,7 @@ sealed class NodeOptions
     /// <summary>1 to 239, unique in the pool. With 0, the node chooses an unused id and keeps it across restarts.</summary>
     public int HostId { get; set; }
 
-    /// <summary>Unique in the pool; the machine's name unless given.</summary>
+    /// <summary>The host's name, unique in the pool. The default is the machine's name.</summary>
     public string? Name { get; set; }
 
     /// <summary>Address and port of the API; port 0 lets the kernel choose.</summary>
@@ -32,7 +32,8 @@ sealed class NodeOptions
     public bool InsecureListen { get; set; }
 
     /// <summary>
-    /// <c>owner</c>: only root and the node's user have access over loopback. <c>open</c>: every local user has full access.
+    /// <c>owner</c>: over loopback, users other than root and the node's own need a token, except for metrics. <c>open</c>: every local
+    /// user has full access.
     /// </summary>
     public string Loopback { get; set; } = "owner";
 
@@ -111,7 +112,7 @@ sealed class NodeOptions
     /// <summary>R31: how long a write beyond the end of its volume is held before it fails with ENOSPC.</summary>
     public double HoldLimitSeconds { get; set; } = 20;
 
-    /// <summary>See <see cref="LogLevels"/>.</summary>
+    /// <summary>The log level, optionally per category; see <see cref="LogLevels"/>.</summary>
     public string? LogLevel { get; set; }
 
     public DomainAddress Domain() => new(Lun!, SectorSize, Devices);

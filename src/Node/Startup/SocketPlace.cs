@@ -30,7 +30,7 @@ static class SocketPlace
         return Fits(usual) ? usual : Path.Combine(Default, ShortNameOf(usual));
     }
 
-    /// <summary>The directory of the disks' paths, beside that of the sockets.</summary>
+    /// <summary>The directory of the disks' paths: next to the socket directory, or in an attached domain's state directory.</summary>
     /// <remarks>Each domain needs its own: a template can have the same UUID in several.</remarks>
     public static string OfDisks(string sockets, string state) => IsAttached(state) ? Path.Combine(state, "disks") : Path.GetFullPath(
         Guid.TryParse(Path.GetFileName(sockets), out _) ? Path.Combine(Path.GetDirectoryName(sockets)!, "disks") : $"{sockets}.disks");

@@ -76,7 +76,7 @@ static class AttachmentVerbs
         return command;
     }
 
-    /// <summary>For <c>spm volume info --print</c>.</summary>
+    /// <summary>Prints a disk's permanent path for libvirt or virt-install (<c>spm volume info --print</c>).</summary>
     public static async Task PrintPathAsync(IStoragePool pool, string volume, string form, bool asJson)
     {
         var found = await (pool as NodeClient

@@ -12,7 +12,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     readonly List<Refusal> failures = [];
     BackupCatalog? latest;
 
-    /// <summary>Patterns for the names of disks and guests.</summary>
+    /// <summary>Name patterns of the disks and guests to skip.</summary>
     public IReadOnlyList<string> Excluded { get; init; } = [];
 
     public bool IsNewDirectory { get; init; }

@@ -52,7 +52,7 @@ static class BackupDirectory
         }
     }
 
-    /// <returns>Null from a node of an earlier release.</returns>
+    /// <returns>The backup directories recorded for this machine, or null if the node runs an earlier release.</returns>
     static async Task<List<BackupLocation>?> KnownAsync(NodeClient node)
     {
         try

@@ -12,7 +12,7 @@ sealed record BackupReply(
 /// The directory of one checkpoint. Its files get their final names only after the node has confirmed that the backup is point-in-time
 /// consistent.
 /// </summary>
-/// <param name="plans">By volume; null for a manual backup.</param>
+/// <param name="plans">The backup plans, by volume UUID; null for a manual backup.</param>
 sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<string, BackupPlan>? plans = null, string? host = null)
     : IDisposable
 {

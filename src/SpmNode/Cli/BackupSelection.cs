@@ -8,7 +8,7 @@ using OvirtSpm.SpmNode.Domains;
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>A disk that <c>--all</c> does not back up on this host.</summary>
-/// <param name="OverdueSince">The time of its last backup, if another host should have taken a newer one.</param>
+/// <param name="OverdueSince">The time of the disk's last backup, if another host should have taken a newer one.</param>
 sealed record SkippedDisk(VolumeReply Top, string Reason, DateTimeOffset? OverdueSince = null)
 {
     public const string Excluded = "--exclude";
@@ -26,7 +26,7 @@ sealed class BackupSelection(
 
     public List<SkippedDisk> Skipped { get; } = [];
 
-    /// <param name="work">With neither disks nor a guest: all guests of the host.</param>
+    /// <param name="work">The disks or the guest to back up. If it names neither, all guests of the host are chosen.</param>
     public async Task<List<VolumeReply[]>> GroupsAsync(GuestWork work)
     {
         var (all, guests) = (DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())), await node.GuestsAsync());

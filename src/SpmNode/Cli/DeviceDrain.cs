@@ -8,7 +8,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
 {
     const string Snapshot = "spm-drain";
 
-    /// <summary>The disks that were given a snapshot in this run, with the reason if that failed.</summary>
+    /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
 
     /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>

@@ -11,7 +11,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
 {
     readonly RequestIds ids = new(0, Guid.NewGuid());
 
-    /// <param name="chosen">Null to choose among the host's domains.</param>
+    /// <param name="chosen">The destination domain, or null to choose among the host's domains.</param>
     public async Task<VolumeReply> RunAsync(RestoreTarget? chosen, bool inPlace)
     {
         var others = await RestoreTarget.OthersAsync(chosen);
@@ -50,7 +50,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
         new($"{Guid.NewGuid()}", null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
 
-    /// <remarks>The image alone does not identify a disk: a clone of one of its snapshots has the same.</remarks>
+    /// <remarks>The image UUID alone does not identify a disk, because a clone of one of its snapshots shares it.</remarks>
     (RestoreTarget Home, VolumeReply Disk)? FindDisk(List<RestoreTarget> domains)
     {
         bool Matches(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias

@@ -44,7 +44,7 @@ sealed record ImageInfoReply(
 
 sealed record ImageBitmapReply(string Name, long GranularityBytes, bool InUse, bool Auto);
 
-/// <summary>What <c>spm image map --json</c> prints for each run; the names are those of <c>qemu-img map</c>.</summary>
+/// <summary>What <c>spm image map --json</c> prints for each extent. The field names are those of <c>qemu-img map</c>.</summary>
 sealed record ImageMapReply(long Start, long Length, bool Present, bool Zero, bool Data, bool Compressed, long? Offset)
 {
     public static ImageMapReply Of(MapExtent extent, bool hasBacking) => new(

@@ -61,7 +61,7 @@ static class LibvirtSetup
         await output.WriteLineAsync($"libvirt's storage pool '{pool}' covers the paths of the disks in {directory}");
     }
 
-    /// <returns>Nothing on a host without libvirt.</returns>
+    /// <returns>The findings; empty if libvirt is not running on this host.</returns>
     public static async Task<IReadOnlyList<Finding>> CheckAsync(bool mapsDisks)
     {
         if (!File.Exists("/run/libvirt/libvirt-sock") && !File.Exists("/run/libvirt/virtqemud-sock"))

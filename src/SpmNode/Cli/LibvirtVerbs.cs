@@ -7,7 +7,7 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm libvirt …</c></summary>
+/// <summary><c>spm libvirt setup</c> and <c>hook</c>.</summary>
 static class LibvirtVerbs
 {
     /// <summary>R47: how long to wait for a node that is not ready. While the hook waits, libvirt cannot even list its domains.</summary>
@@ -54,7 +54,7 @@ static class LibvirtVerbs
             }
             catch (Refusal invalid) when (invalid.Code == RefusalCode.Invalid)
             {
-                // Avoid exit code 2, which the hook script interprets as a release without this command.
+                // Avoid exit code 2, from which the hook script concludes that spm is too old to have this command.
                 throw Refusal.Conflict(invalid.Message);
             }
         });

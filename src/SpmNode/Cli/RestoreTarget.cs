@@ -5,7 +5,7 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>A domain that a backup can be restored to, with its volumes at the start of the command.</summary>
-/// <param name="Place">Null if it is reached through a node.</param>
+/// <param name="Place">The domain's storage; null if the domain is reached through a node.</param>
 sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainReply Domain, IReadOnlyList<VolumeReply> Volumes)
 {
     /// <summary>

@@ -26,7 +26,7 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     public static long SpeedOf(ParseResult parsed, Option<string> speed) => parsed.GetValue(speed) is { } typed ? Sizes.Parse(typed) : 0;
 
     /// <summary>Starts the task on the host that writes the first disk or, if a guest is named, on host <paramref name="on"/>.</summary>
-    /// <param name="url">Null for an offline command.</param>
+    /// <param name="url">The address of a node; null for an offline command.</param>
     /// <returns>
     /// Null if no watched guest uses the disk. The caller then falls back to the SPM, which does the work or reports that the disk is in
     /// use.

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Cli;
 static class ShortPrefix
 {
     /// <param name="open">Opens the pool for reading; called only for what could be a short prefix.</param>
-    /// <exception cref="Refusal">The domain refuses it, or the user declined.</exception>
+    /// <exception cref="Refusal">The domain refuses short prefixes, or the user declined.</exception>
     public static async Task CheckAsync(string typed, Func<IStoragePool> open)
     {
         typed = typed.Trim();
@@ -47,7 +47,7 @@ static class ShortPrefix
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
         {
-            // The command reports that itself, unless it repeats a request that removed the volume.
+            // Leave an unknown volume to the command, which may be repeating a request that has already removed it.
             return null;
         }
     }

@@ -37,7 +37,7 @@ static class SnapshotVerbs
     }
 
     /// <summary>Lists the snapshots that remain of a deleted disk.</summary>
-    /// <param name="wereIncluded">The request was to delete them too.</param>
+    /// <param name="wereIncluded">Whether the request was to delete the snapshots too.</param>
     public static async Task ReportKeptAsync(IStoragePool pool, IReadOnlyList<SnapshotReply> snapshots, bool wereIncluded)
     {
         if (wereIncluded && snapshots is not [])

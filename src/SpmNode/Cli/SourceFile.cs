@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Cli;
 static class SourceFile
 {
     /// <summary>Skips a file that this process cannot read, because only the node needs access to it.</summary>
-    /// <exception cref="Refusal">It is an incremental backup of an earlier release, which is marked only in its manifest.</exception>
+    /// <exception cref="Refusal">The file is an incremental backup of an earlier release, which is marked only in its manifest.</exception>
     public static async Task CheckAsync(string path, bool isRaw, CancellationToken stop)
     {
         bool isIncrement;

@@ -83,8 +83,8 @@ static class SpaceVerb
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
 
     /// <summary>
-    /// Changes the rules, and detects an SPM of an earlier release. Such an SPM ignores rules that it does not know, and refuses a request
-    /// with no others as empty.
+    /// Changes the pool's rules, and detects an SPM of an earlier release. Such an SPM ignores rules that it does not know, and refuses a
+    /// request that contains only those as empty.
     /// </summary>
     internal static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
     {

@@ -44,7 +44,7 @@ static class VolumeOutput
         }
     }
 
-    /// <summary>Aliases need not be unique, but a command that names an ambiguous one is refused.</summary>
+    /// <summary>Warns if other volumes have the same alias, because commands refuse an ambiguous one.</summary>
     public static void WarnOfNamesakes(VolumeReply volume)
     {
         if (volume.Namesakes is { Count: > 0 } others)

@@ -139,7 +139,7 @@ static class NodeHost
         }
     }
 
-    /// <returns>Null if the device exists, regardless of its contents, or if the directory contains a domain.</returns>
+    /// <returns>What is missing; null if the device exists, regardless of its contents, or if the directory contains a domain.</returns>
     internal static string? WhyMissing(Func<DomainPlace> find)
     {
         try
@@ -148,7 +148,7 @@ static class NodeHost
         }
         catch (Refusal absent)
         {
-            // A directory with several domains: waiting does not help, and opening it reports that.
+            // Invalid means that the directory has several domains. Waiting does not help, so let the open report it.
             return absent.Code == RefusalCode.Invalid ? null : absent.Message;
         }
     }

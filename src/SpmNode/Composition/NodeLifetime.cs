@@ -5,7 +5,8 @@ namespace OvirtSpm.SpmNode.Composition;
 
 /// <summary>Runs the node and its background loops. They start after the API is serving, and stop while it still is.</summary>
 /// <remarks>
-/// The API must be able to redirect clients during the final handover, so <see cref="StopAsync"/> would be too late for it.
+/// The node stops in <see cref="StoppingAsync"/> rather than <see cref="StopAsync"/>, because the API must still redirect clients during
+/// the final handover.
 /// </remarks>
 /// <param name="announce">Called first, once the API is serving.</param>
 /// <param name="node">Runs the node until cancelled, then hands over the SPM role and releases the host id, without a time limit.</param>

@@ -39,7 +39,7 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
         }
     }
 
-    /// <summary>Units that are ordered after this one may start.</summary>
+    /// <summary>Reports readiness to systemd, so that units ordered after this one can start.</summary>
     public void Ready()
     {
         isReady = true;

@@ -54,7 +54,7 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
     }
 
-    /// <param name="acceptsReplicas">The copies of one template are interchangeable.</param>
+    /// <param name="acceptsReplicas">Whether to accept a template that exists in several domains under one UUID.</param>
     async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas)
     {
         var answers = await DomainQuery.AskAsync(route.All, node => node.AskAsync(new GetVolumeRequest(reference)));

@@ -55,7 +55,9 @@ static class DomainList
         return ReportUnavailable(rows);
     }
 
-    /// <remarks>A node has its status in memory, so only reading the domain shows that its storage hangs.</remarks>
+    /// <remarks>
+    /// Reads each domain as well as its node's status, because the status comes from memory and does not reveal hung storage.
+    /// </remarks>
     static async Task<List<Row>> ReadAsync(DomainRoute route, string? on)
     {
         var statuses = DomainQuery.AskAsync(route.All, async node => await (await node.OnAsync(on)).StatusAsync());

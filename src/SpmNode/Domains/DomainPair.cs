@@ -10,7 +10,7 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
 {
     static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(20);
 
-    /// <param name="needsSnapshots">As in <see cref="GuestWork.Move"/>.</param>
+    /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
@@ -94,7 +94,7 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
         }
         catch (Refusal gone) when (gone.Code is RefusalCode.NotFound or RefusalCode.Unsupported)
         {
-            // The move itself reports that, or completes an interrupted one.
+            // Leave this to the move, which reports the error or completes an interrupted move.
             return to;
         }
         if ((await source.HostsAsync()).FirstOrDefault(host => host.HostId == writer)?.Name is not { } hostName)

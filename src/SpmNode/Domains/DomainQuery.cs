@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>One domain's reply, or why there is none.</summary>
 sealed record Answer<TDomain, T>(TDomain Domain, T? Value, Refusal? Failure);
 
-/// <summary>Sends a request to several domains at once, and waits for none of them longer than <see cref="Timeout"/>.</summary>
+/// <summary>Sends a request to several domains at once. By default, each has <see cref="Timeout"/> to reply.</summary>
 static class DomainQuery
 {
     public static TimeSpan Timeout => TimeSpan.FromSeconds(

@@ -3,16 +3,16 @@ using OvirtSpm.Api.Http;
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>A domain's name and the address of its node.</summary>
-/// <param name="Local">Null if it is reached through a gateway.</param>
+/// <param name="Local">This host's settings for the domain; null if the node is known only by its address, as through a gateway.</param>
 sealed record DomainNode(string Name, string Url, HostDomain? Local = null);
 
 /// <summary>The domains among which a command has been routed.</summary>
-/// <param name="All">The home domain first.</param>
+/// <param name="All">The host's domains, with the home domain first.</param>
 sealed record DomainRoute(IReadOnlyList<DomainNode> All)
 {
     static readonly AsyncLocal<DomainRoute?> current = new();
 
-    /// <summary>Null if the command talks to a host with one domain.</summary>
+    /// <summary>The running command's route; null if it was not routed, as is usual on a host with one domain.</summary>
     public static DomainRoute? Current { get => current.Value; set => current.Value = value; }
 
     /// <summary>The domain that the command works on.</summary>
@@ -21,7 +21,7 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All)
     /// <summary>The user has named no domain, and the command chooses one itself after reading its input.</summary>
     public bool IsProvisional { get; init; }
 
-    /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it is another one.</summary>
+    /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it differs from <see cref="Chosen"/>.</summary>
     public DomainNode? Origin { get; init; }
 
     public static DomainRoute Of(HostDomains host) => new([.. host.All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);

@@ -87,7 +87,9 @@ sealed class DomainRouter(Func<TypedCommand, Task<int>> invoke)
     static bool IsAt(HostDomain domain, string given) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(given)) is var path
         && (domain.Options.Lun == given || domain.Options.Lun == path || domain.Options.Lun == $"{path}/{domain.Options.Uuid}");
 
-    /// <returns>Null if there is nothing to choose from. A host with one domain learns that without a request.</returns>
+    /// <returns>
+    /// The domains to choose from, or null if there is no choice. A local command on a host with one domain needs no request for this.
+    /// </returns>
     static async Task<DomainRoute?> DiscoverAsync(TypedCommand command, HostDomains host, bool isNamed)
     {
         if (command.Url is not { } url || isNamed && url.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal))

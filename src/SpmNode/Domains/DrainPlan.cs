@@ -6,9 +6,9 @@ sealed record DrainStep(VolumeReply Volume, DomainNode To);
 /// <summary>Assigns each disk of a domain to another one, before anything is changed.</summary>
 static class DrainPlan
 {
-    /// <param name="targets">Each with the volumes that it has.</param>
+    /// <param name="targets">The destination domains, each with the UUIDs of the volumes that it already has.</param>
     /// <returns>The disks, the largest first, and then the templates.</returns>
-    /// <exception cref="Refusal">They do not fit.</exception>
+    /// <exception cref="Refusal">No destination has room for one of the disks or templates.</exception>
     public static List<DrainStep> Build(IReadOnlyList<VolumeReply> volumes, IEnumerable<(Placement Domain, HashSet<string> Has)> targets)
     {
         var left = targets.ToDictionary(target => target.Domain.Node);
@@ -33,7 +33,9 @@ static class DrainPlan
 
     public static bool IsTemplate(VolumeReply volume) => volume.Role == "template";
 
-    /// <summary>On a LUN, a volume takes whole extents, and a raw one its full size.</summary>
+    /// <summary>
+    /// Returns a domain's capacity after it has received the layers. On a LUN, a volume takes whole extents, and a raw one its full size.
+    /// </summary>
     static Placement After(Placement domain, List<VolumeReply> layers) => domain with
     {
         FreeSlots = domain.FreeSlots - layers.Count,

@@ -92,7 +92,7 @@ sealed class DrainVerb(DomainNode source, long bytesPerSecond, bool asJson, Canc
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
         {
-            // It was deleted meanwhile, or it is arriving from a third domain.
+            // The volume was deleted meanwhile, or is arriving from a third domain.
             return;
         }
         catch (Refusal refused)

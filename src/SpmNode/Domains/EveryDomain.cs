@@ -31,7 +31,9 @@ static class EveryDomain
         };
     }
 
-    /// <summary>Runs the command for each responding domain, sequentially because it may prompt.</summary>
+    /// <summary>
+    /// Runs the command for each responding shared domain, and optionally the local ones, sequentially because it may prompt.
+    /// </summary>
     static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(
         DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal = false)
     {

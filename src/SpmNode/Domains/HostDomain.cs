@@ -2,7 +2,7 @@ namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>A domain that this host has settings for.</summary>
 /// <param name="File">The path of its node's settings file.</param>
-/// <param name="Problem">Why that file cannot be read; the options are then a guess.</param>
+/// <param name="Problem">Why the settings file cannot be read, in which case the options are a guess; otherwise null.</param>
 sealed record HostDomain(string Name, string File, NodeOptions Options, string? Problem = null)
 {
     /// <summary>The node's advertised address if it is behind the gateway's port; null if it listens itself.</summary>

@@ -27,7 +27,7 @@ sealed partial class HostDomains
 
     public bool HasGateway => attached.Count > 0;
 
-    /// <summary>The home domain first.</summary>
+    /// <summary>This host's domains, with the home domain first.</summary>
     public IReadOnlyList<HostDomain> All => field ??= Load();
 
     public HostDomain Home => All is [var home, ..] ? home

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Domains;
 sealed record Placement(
     DomainNode Node, bool IsShared, bool IsOpen, long RoomBytes, int FreeSlots, IReadOnlySet<string> Hosts, long? ExtentBytes = null)
 {
-    /// <summary>R46: the part of the room that moves leave to guests if no reserve is set.</summary>
+    /// <summary>R46: the part of <see cref="RoomBytes"/> that disk moves must leave free for guests if no reserve is set.</summary>
     public long MarginBytes { get; init; }
 
     public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains) =>

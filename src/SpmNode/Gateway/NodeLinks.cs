@@ -19,7 +19,7 @@ sealed class NodeLinks : IDisposable
     readonly ConcurrentDictionary<string, HttpMessageInvoker> clients = [];
     volatile Tuple<DateTime, HostDomains>? known;
 
-    /// <summary>Read again after an attach or a detach, each of which changes the directory.</summary>
+    /// <summary>This host's domains. They are reread when an attach or a detach has changed the settings directory.</summary>
     public HostDomains Domains => (Directory.GetLastWriteTimeUtc(HostDomains.Attached) is var changed && known?.Item1 == changed
         ? known : known = new(changed, HostDomains.Read())).Item2;
 
@@ -33,7 +33,7 @@ sealed class NodeLinks : IDisposable
     {
         var target = RequestTarget.Of(context.Request);
         var prefix = DomainPath.Of(target);
-        // The role was checked for the normalized path, and the target is sent on as it came.
+        // The role was checked for the normalized path, but the raw target is forwarded, so both must name the same domain.
         if (prefix != DomainPath.Of(context.Request.Path.Value ?? ""))
         {
             throw Refusal.Invalid("the domain in the path must be written plainly, without escapes or dot segments.");

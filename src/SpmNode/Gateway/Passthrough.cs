@@ -18,7 +18,7 @@ namespace OvirtSpm.SpmNode.Gateway;
 /// </remarks>
 sealed partial class Passthrough(NodeLinks nodes)
 {
-    /// <summary>RFC 8446, 5.1: type, version, and a 16-bit length.</summary>
+    /// <summary>The size of a TLS record header (RFC 8446, 5.1): type, version, and a 16-bit length.</summary>
     const int RecordHeaderBytes = 5;
 
     static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(30);

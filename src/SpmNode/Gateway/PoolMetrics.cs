@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Gateway;
 /// <summary>Merges the metrics of a host's nodes into one page, with the label <c>domain</c>.</summary>
 static class PoolMetrics
 {
-    /// <param name="pages">Null for a node that did not respond.</param>
+    /// <param name="pages">Each domain's metrics text, which is null if its node did not respond.</param>
     public static string Merge(IEnumerable<(string Domain, string? Page)> pages)
     {
         // Prometheus requires the samples of a metric to be together, below one HELP and one TYPE line.

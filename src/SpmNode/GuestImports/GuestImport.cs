@@ -12,8 +12,8 @@ sealed record ImportedDisk(string Target, string Volume, string Alias, string? F
 
 /// <summary>Copies all local disks of a guest, and only then switches the guest to the copies.</summary>
 /// <remarks>
-/// It keeps no state. A copy has a temporary alias until the guest uses it, so a repeated import completes the copies that libvirt
-/// names, and deletes the others.
+/// The import keeps no state. A copy has a temporary alias until the guest uses it, so a repeated import completes the copies that libvirt
+/// refers to, and deletes the others.
 /// </remarks>
 sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationToken stop)
 {
@@ -187,7 +187,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
                 await DiscardAsync(copy, domain.Disks.FirstOrDefault(disk => IsCopy(disk.Mirror)));
                 continue;
             }
-            // An external snapshot that was taken since must stay in the definition.
+            // If an external snapshot has been taken on top of the copy, leave the definition alone so that the snapshot stays in it.
             var kind = !IsCopy(used.Layers[0]) ? "wait" : domain.IsRunning ? "pivot" : "define";
             var step = new ImportDisksRequest(uuid, kind, new Dictionary<string, string> { [target] = copy.Volume });
             await node.ImportAsync(step);

@@ -8,7 +8,7 @@ using OvirtSpm.Guests.Libvirt;
 namespace OvirtSpm.SpmNode.GuestImports;
 
 /// <summary>A writable disk of a libvirt guest that is a file or a device of its host.</summary>
-/// <param name="Image">Its chain for qemu-img, with the formats that the definition states.</param>
+/// <param name="Image">The disk's chain as a <c>json:</c> source for qemu-img, with the formats that the definition states.</param>
 /// <param name="NeededBytes">The space that a thin copy needs.</param>
 sealed partial record LocalDisk(string Target, string Path, string Image, long SizeBytes, long NeededBytes)
 {
@@ -18,7 +18,7 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
             || layer.Type != "volume" && layer.Path.Contains("disks/", StringComparison.Ordinal)
             && new FileInfo(layer.Path) is { Exists: false } or { LinkTarget: not null });
 
-    /// <returns>Null if the disk can be imported.</returns>
+    /// <returns>Why the disk cannot be imported, or null if it can.</returns>
     public static string? WhyItStays(DomainDisk disk) =>
         disk.ReadOnly ? "it is read-only"
         : disk.Layers.Any(IsInPool) ? "it is an external snapshot on a disk of the pool; merge it with 'virsh blockcommit'"
@@ -38,7 +38,8 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
                 ? (await Virsh.CallAsync("vol-path", "--pool", pool, "--vol", name)).Trim() : layer.Path;
             var file = new JsonObject { ["driver"] = IsDevice(path) ? "host_device" : "file", ["filename"] = path };
             var above = new JsonObject { ["driver"] = layer.Format, ["file"] = file };
-            // A guest that was copied into the placeholder of an earlier release has no backing file.
+            // Set the backing file explicitly, to null at the end of the chain. The header may name a placeholder that an earlier release
+            // left there.
             if (image is not null || layer.Format == "qcow2" && (disk.IsTerminated || await NamesPlaceholderAsync(path)))
             {
                 above["backing"] = image;

@@ -78,7 +78,9 @@ sealed partial record Checksum(string Hex)
         }
     }
 
-    /// <returns>0 for another file. The longest entry that the file's path ends with ranks highest.</returns>
+    /// <returns>
+    /// A score for how well a list entry matches the file's path: 0 for another file, and higher the more trailing components agree.
+    /// </returns>
     static int Similarity(string entry, string file)
     {
         static string[] Parts(string path) => [.. Uri.UnescapeDataString(path).Split('/', '\\').Where(part => part != ".").Reverse()];

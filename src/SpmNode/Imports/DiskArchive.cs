@@ -8,7 +8,7 @@ using OvirtSpm.Qemu;
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Extracts one disk image from a zip or tar archive. The names in the archive are never used as paths.</summary>
-/// <param name="wanted">The number or name of a file in it; null to find the disk.</param>
+/// <param name="wanted">The number or name of a file in the archive; null to find the disk automatically.</param>
 sealed partial class DiskArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
 {
     const int MostEntries = 10_000, MostShown = 20, TarMagicOffset = 257;
@@ -100,7 +100,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
     [GeneratedRegex(@"^-\S+ +\S+ +(?<size>\d{1,18}) \S+ \S+ (?<name>.+)$")]
     private static partial Regex ListedFile();
 
-    /// <summary>Files that are published beside a disk.</summary>
+    /// <summary>Matches files that are commonly published beside a disk image, such as licenses and checksums.</summary>
     [GeneratedRegex(@"((^|/)(readme|licen[cs]e|copying|notice|changelog|vagrantfile|\w*sums?)"
         + @"|\.(txt|md|pdf|html?|json|xml|ya?ml|vmx|asc|sig|(sha|md5)\w*|ds_store))$", RegexOptions.IgnoreCase)]
     private static partial Regex Companion();

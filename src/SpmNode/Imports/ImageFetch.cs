@@ -36,14 +36,14 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     /// A local file is unpacked only if its extension or declared format indicates it, because a guest controls the first bytes of a raw
     /// disk.
     /// </summary>
-    /// <remarks>A tree is unpacked by its domain.</remarks>
+    /// <remarks>A container's tree archive is never unpacked here; the domain that receives it does that.</remarks>
     public bool MayBeCompressed => format != "tree" && (address is not null || File.Exists(name) && (format == "ova"
         || Path.GetExtension(name).ToLowerInvariant()
             is ".gz" or ".xz" or ".zst" or ".zstd" or ".bz2" or ".zip" or ".tar" or ".tgz" or ".txz" or ".tzst" or ".tbz" or ".tbz2"));
 
     long StatedBytes => format == "ova" ? 0 : sizeBytes;
 
-    /// <returns>A temporary file, or the local file itself if it is not compressed.</returns>
+    /// <returns>A temporary file, or the local file itself if it needs no copy.</returns>
     public async Task<string> RunAsync(CancellationToken stop)
     {
         var file = address is null ? Path.GetFullPath(name) : Uri.UnescapeDataString(address.AbsolutePath);
@@ -164,7 +164,10 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
         return Temporary("image");
     }
 
-    /// <summary>An upload declares its size first. A qcow2 header has it; for a raw disk, only xz records it reliably.</summary>
+    /// <summary>
+    /// Returns an image that can be uploaded while it is unpacked, or null. An upload must declare its size first: a qcow2 header has it,
+    /// but for a raw disk only xz records it reliably.
+    /// </summary>
     async Task<ArrivingImage?> ArrivingAsync(string packed, GrowingFile unpacked)
     {
         if (!MayBeCompressed || format != "raw")

@@ -57,7 +57,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         {
             while (members.Count < MostEntries && await tar.GetNextEntryAsync(copyData: false, stop) is { } entry)
             {
-                // TarReader would return the map and the packed extents as the content.
+                // Reject sparse members: TarReader would return the sparse map and the packed extents as the content.
                 if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(key => key.Contains(".sparse.", StringComparison.Ordinal)))
                 {
                     throw new NotSupportedException();

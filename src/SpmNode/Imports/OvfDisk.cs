@@ -5,9 +5,9 @@ using OvirtSpm.Formats.Foreign;
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>A disk as an OVF descriptor (DMTF DSP0243) declares it.</summary>
-/// <param name="Href">Its file, relative to the descriptor; it may be percent-encoded.</param>
-/// <param name="FileBytes">The length of that file, if it is stated.</param>
-/// <param name="HasParent">It holds only the differences from another disk of the descriptor.</param>
+/// <param name="Href">The disk's file, relative to the descriptor; it may be percent-encoded.</param>
+/// <param name="FileBytes">The length of the disk's file, if the descriptor states it.</param>
+/// <param name="HasParent">Whether the disk holds only the differences from another disk of the descriptor.</param>
 sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool IsChunked, long? FileBytes, bool HasParent)
 {
     const int LongestDescriptor = 16 << 20;
@@ -37,7 +37,9 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
     static string? Value(XElement element, string name) =>
         element.Attributes().FirstOrDefault(one => one.Name.LocalName == name && one.Value != "")?.Value;
 
-    /// <remarks>oVirt has an attribute of its own, and cites the VMDK specification for its raw volumes.</remarks>
+    /// <remarks>
+    /// oVirt's own volume-format attribute takes precedence over a VMDK format URL, which oVirt writes even for raw volumes.
+    /// </remarks>
     static DiskFormat FormatOf(XElement disk, string href) => (Value(disk, "volume-format"), FormatOf(Value(disk, "format"))) switch
     {
         ("COW", _) or (_, DiskFormat.Qcow2) => DiskFormat.Qcow2,

@@ -2,7 +2,9 @@ using System.Net;
 
 namespace OvirtSpm.SpmNode.Imports;
 
-/// <summary>Adds the forms of <c>no_proxy</c> that curl accepts and .NET does not: <c>*</c>, networks, and domains without a dot.</summary>
+/// <summary>
+/// Adds the forms of <c>no_proxy</c> that curl accepts and .NET does not: <c>*</c>, networks, and domain suffixes without a leading dot.
+/// </summary>
 sealed class ProxyRules(IWebProxy proxy, string noProxy) : IWebProxy
 {
     public static ProxyRules FromEnvironment { get; } = new(HttpClient.DefaultProxy,

@@ -72,7 +72,7 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
         return source;
     }
 
-    /// <returns>The temporary file.</returns>
+    /// <returns>A temporary file, or the local file itself if it needs no copy.</returns>
     public Task<string> FetchAsync(CancellationToken stop) => fetch.RunAsync(stop);
 
     public void Dispose() => fetch.Dispose();

@@ -17,7 +17,7 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
     /// <summary>Receives the source's bytes, for a caller that decides later whether they must match.</summary>
     public IncrementalHash? Hash { get; init; }
 
-    /// <summary>Known once the stream has been written.</summary>
+    /// <summary>Whether the source was compressed. Valid once the stream has been written.</summary>
     public bool IsCompressed { get; private set; }
 
     /// <param name="mayBeCompressed">False to disable detection, as for a raw disk, whose first bytes are controlled by its guest.</param>

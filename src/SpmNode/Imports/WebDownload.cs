@@ -98,7 +98,7 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
     {
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
         silence.CancelAfter(SilenceLimit);
-        // Stays null if this attempt fails, so that the next one reconnects.
+        // The body field stays null if this attempt fails, so that the next one reconnects.
         var stream = Interlocked.Exchange(ref body, null) ?? await ConnectAsync(silence);
         var count = buffer.IsEmpty ? 0 : await stream.ReadAsync(buffer, silence.Token);
         if (count == 0 && !buffer.IsEmpty && position < SizeBytes)
@@ -165,7 +165,8 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
                 when Equals(current, version) && content.ContentRange is { } range && (range.From, range.Length) == (position, SizeBytes):
                 return stream;
             case HttpStatusCode.PartialContent or HttpStatusCode.RequestedRangeNotSatisfiable:
-                // Another mirror, or another file: the next attempt starts over and compares.
+                // The range is from another mirror or another file, so the next attempt starts over and compares the bytes already
+                // received.
                 version = null;
                 throw new IOException("the server returned a wrong part of the file");
             case >= HttpStatusCode.InternalServerError or HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests:

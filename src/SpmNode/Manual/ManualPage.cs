@@ -34,7 +34,7 @@ static class ManualPage
 
         """;
 
-    /// <summary><c>spm-volume-create.1</c></summary>
+    /// <summary>The page's file name, such as <c>spm-volume-create.1</c>.</summary>
     public static string FileName(Verb verb) => $"{Joined(verb.Name)}.1";
 
     public static string Of(Command root, Verb verb, string version)

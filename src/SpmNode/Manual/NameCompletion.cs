@@ -13,7 +13,7 @@ static class NameCompletion
 
     enum Kind { None, Disk, Template, Snapshot, Host }
 
-    /// <summary>The shell starts the program only for these arguments and options.</summary>
+    /// <summary>Whether an argument or option takes a name from the pool. The shell runs <c>spm complete</c> only for these.</summary>
     public static bool TakesNames(Command command, Symbol symbol) => KindOf(command, symbol) != Kind.None;
 
     public static bool TakesNames(Verb verb) => verb.Command.Arguments.Any(argument => TakesNames(verb.Command, argument));

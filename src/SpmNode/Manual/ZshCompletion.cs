@@ -62,7 +62,7 @@ static class ZshCompletion
         return lines.ToString();
     }
 
-    /// <summary><c>'--json:print JSON'</c></summary>
+    /// <summary>Formats an entry for zsh's _describe, such as <c>'--json:print JSON'</c>.</summary>
     static string Described(string word, string? text) => Quoted(string.IsNullOrEmpty(text) ? word : $"{word}:{text.Split('\n')[0]}");
 
     static string Quoted(string text) => $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";

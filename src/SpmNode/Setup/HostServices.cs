@@ -28,7 +28,7 @@ sealed class HostServices
         }
     }
 
-    /// <summary>Returns when the node holds its host id.</summary>
+    /// <summary>Enables and starts a domain's node and waits for it to join. Without systemd, only lists the step.</summary>
     public void Start(HostDomain domain)
     {
         Run(domain.Unit, ["enable", "--now"], $"Start: spm node --config {domain.File}");

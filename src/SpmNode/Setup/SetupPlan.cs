@@ -8,7 +8,7 @@ using OvirtSpm.SpmNode.Composition;
 namespace OvirtSpm.SpmNode.Setup;
 
 /// <summary>The options of <c>spm init</c> and <c>spm join</c>. Omitted values are detected.</summary>
-/// <param name="Lun">Null only for the first host.</param>
+/// <param name="Lun">The pool's LUN or directory; null to let <c>spm init</c> find the only empty LUN.</param>
 /// <param name="Address">The address at which other hosts reach this one, with an optional port.</param>
 /// <param name="Config">The path of the settings file to write.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
@@ -46,7 +46,7 @@ sealed record SetupPlan(
         return await OfAsync(choice, host, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
     }
 
-    /// <summary>A directory can hold several domains, but then its path no longer identifies one.</summary>
+    /// <summary>Refuses a directory that already holds a domain, because with two its path would not identify either.</summary>
     public static void RefuseExisting(string? directory, string advice)
     {
         if (Directory.Exists(directory) && NodeHost.WhyMissing(() => StorageKinds.Find(directory)) is null)

@@ -5,7 +5,10 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
 
-/// <summary>R21 for a second domain on a LUN. A watchdog device can be opened only once, so its node hands it over to wdmd.</summary>
+/// <summary>
+/// R21: plans the watchdog for an additional block domain. A watchdog device can be opened only once, so the node that has it hands it over
+/// to wdmd.
+/// </summary>
 /// <param name="Setting">The new node's watchdog setting.</param>
 /// <param name="Owner">The domain whose node has the device now; null if nothing has to change.</param>
 sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = null)

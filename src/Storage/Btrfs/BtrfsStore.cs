@@ -50,7 +50,7 @@ sealed class BtrfsStore : ILocalStore
     }
 
     /// <summary>Opens the store as its owner, and cleans up after any crash.</summary>
-    /// <param name="node">As for <see cref="StoreLock"/>.</param>
+    /// <param name="node">The owning node's address; null for a command that runs without a node.</param>
     public static async Task<BtrfsStore> OpenAsync(string path, string? node, CancellationToken stop, string? kept = null)
     {
         var places = new BtrfsPlaces(path);

@@ -40,7 +40,7 @@ sealed class BtrfsTrash(string folder)
         }
         catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
         {
-            // It is still mounted, or the file system is full. The next pass retries.
+            // The subvolume is still mounted, or the file system is full. The next pass retries.
         }
     }
 

@@ -228,7 +228,7 @@ sealed class FileDomain : IControlArea
 
     static ILeaseArea Whole(IControlDevice file) => file.Window(0, file.SizeBytes);
 
-    /// <remarks>An entry has only a hash of its machine and boot.</remarks>
+    /// <remarks>Detects only this boot's entries, because an entry stores just a hash of its machine and boot.</remarks>
     public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self) =>
         (await new VolumeUses(Share).AllAsync()).Any(user => user.HostId == self.HostId && user.Owner == VolumeUser.OwnerOf(self.MapOwner))
             ? EntryOwner.ThisBoot : EntryOwner.None;

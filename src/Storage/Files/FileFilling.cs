@@ -8,7 +8,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
     {
         if (origin is ImageOrigin.Nothing && wanted.Format == VolumeFormat.Raw)
         {
-            return; // it reads as zeros
+            return; // a new sparse file already reads as zeros
         }
         if (origin is ImageOrigin.Arrival arrival)
         {

@@ -50,8 +50,8 @@ sealed class FileStoragePool : LeadingPool
     public override PoolSpace Space() => FileSpaceRules.Of(term.Space, term.Settings.Space, FileSpaceRules.Promised(term.Volumes.All));
 
     /// <summary>
-    /// Removes a dead host's use entries and revokes its key. It blocks no volumes here, because the server revokes its locks and rejects
-    /// its late writes.
+    /// Removes a dead host's use entries and revokes its key. In a file domain, a dead host blocks no volumes, because the server revokes
+    /// its locks and rejects its late writes.
     /// </summary>
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {

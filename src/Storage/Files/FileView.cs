@@ -28,7 +28,7 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
         volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : volume.AllocatedBytes, activeOn);
 
-    /// <param name="controlArea">Null for an oVirt domain, whose hosts write no use entries.</param>
+    /// <param name="controlArea">Provides the host names. If null, no users are reported.</param>
     public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? controlArea)
     {
         var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);

@@ -22,7 +22,6 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public WriteProtection Protection { get; } = new(term.Share, membership);
 
-    /// <summary>Deletes a volume.</summary>
     public required Func<VolumeInfo, Task> Remove { get; init; }
 
     public override VolumeInfo Find(string reference) => term.Volumes.Find(reference);
@@ -194,7 +193,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         catch
         {
             cancel.Cancel();
-            // R13: its writes must have completed before the volumes are released.
+            // R13: the copy's writes must complete before the volumes are released.
             await Task.WhenAny(copying);
             throw;
         }

@@ -42,7 +42,7 @@ interface IShare : IDisposable
     /// <summary>Sets the length of a file that is not in use.</summary>
     Task ResizeAsync(string path, long sizeBytes);
 
-    /// <returns>False if it already exists.</returns>
+    /// <returns>False if the directory already exists.</returns>
     Task<bool> CreateFolderAsync(string path);
 
     /// <summary>Renames atomically. A file replaces an existing file; a directory never replaces one that has contents.</summary>
@@ -56,7 +56,7 @@ interface IShare : IDisposable
     /// <exception cref="Refusal">The file is not in an allowed directory, or cannot be linked.</exception>
     Task AdoptAsync(string outside, string to);
 
-    /// <summary>Removes an adopted file's old name, if it has the same inode number as the volume's file.</summary>
+    /// <summary>Removes an adopted file's old name, if that name still refers to the volume's file.</summary>
     Task ForgetAsync(string outside, string taken);
 
     /// <summary>Removes a file or a directory tree. A missing path is not an error.</summary>

@@ -72,7 +72,9 @@ sealed class ShareReader(IShare share) : IStoragePool
         CanAnswer(request) ? handlers.AnswerAsync(request, progress, stop)
         : throw new InvalidOperationException("a reader holds no lease: changes must go through an offline pool");
 
-    /// <summary>Includes the changes that only a volume group supports: refusing them needs no lease.</summary>
+    /// <summary>
+    /// Whether a request needs no lease: it only reads, or is one of the listed changes, which a file domain always refuses.
+    /// </summary>
     public static bool CanAnswer(IPoolRequest request) =>
         request.OnlyReads || request is AddDeviceRequest or GuardRequest or FenceHostRequest;
 

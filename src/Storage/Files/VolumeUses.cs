@@ -12,7 +12,7 @@ enum VolumeUse
     /// <summary>The SPM is operating on the volume.</summary>
     Work,
 
-    /// <summary>The host writes to the volume, and no other host may activate it afterwards.</summary>
+    /// <summary>The host writes to the volume, and no other host may activate it meanwhile, even read-only.</summary>
     Exclusive,
 }
 

@@ -4,14 +4,16 @@ namespace OvirtSpm.Storage.Files;
 
 /// <summary>Keeps the files of snapshots and templates read-only, so that a guest with an outdated path cannot write to them.</summary>
 /// <remarks>
-/// The mode carries no state: every activation sets it again, so a crash or a file system without modes does no harm. A QEMU that runs as
-/// root ignores it.
+/// The file mode carries no state: activations set it again, so a crash or a file system without modes does no harm. A QEMU that runs as
+/// root ignores the mode.
 /// </remarks>
 sealed class WriteProtection(IShare share, Membership membership)
 {
     public Task LiftAsync(FileVolume file) => share.SetWritableAsync(file.Path, isWritable: true);
 
-    /// <summary>Does nothing during a rolling upgrade: an earlier release would not lift the protection for a merge.</summary>
+    /// <summary>
+    /// Makes the files read-only, except during a rolling upgrade: an earlier release would not lift the protection for a merge.
+    /// </summary>
     public async Task SetAsync(IEnumerable<FileVolume> files)
     {
         var protectedFiles = files.ToList();

@@ -97,7 +97,7 @@ interface ILocalStore : IAsyncDisposable
 /// <summary>A volume that is not visible yet. Disposing of an unpublished draft deletes it.</summary>
 interface IVolumeDraft : IAsyncDisposable
 {
-    /// <summary>Where its content is written: a file or block device of the disk's size, or a directory.</summary>
+    /// <summary>The path to write the contents to: a file or block device of the disk's size, or a directory.</summary>
     string Path { get; }
 
     /// <summary>Makes the volume visible atomically, replacing any volume with the same UUID.</summary>
@@ -116,7 +116,7 @@ enum RunKind
     /// <summary>Known to be zeros.</summary>
     Zero,
 
-    /// <summary>Has to be read.</summary>
+    /// <summary>The run may contain data, and has to be read.</summary>
     Data,
 
     /// <summary>Unchanged since the earlier snapshot.</summary>

@@ -17,7 +17,7 @@ sealed record LocalPorts(
 }
 
 /// <summary>Handles the requests for a local domain in the process that owns it.</summary>
-/// <remarks>It needs no lease or journal, because there is one owner and each change is atomic in the store.</remarks>
+/// <remarks>No lease or journal is needed, because there is one owner and each change is atomic in the store.</remarks>
 sealed class LocalStoragePool : IWorkingPool
 {
     readonly ILocalStore store;

@@ -8,7 +8,7 @@ sealed record StoredVolume(VolumeNotes Notes, long AllocatedBytes)
 
     public string Name => Notes.Name;
 
-    /// <summary>False if only its metadata exists: the template has not been fetched, or the volume was lost with its storage.</summary>
+    /// <summary>False if only metadata exists: the template has not been fetched, or the volume was lost with its storage.</summary>
     public bool IsThere { get; init; } = true;
 
     /// <summary>The space that deleting the volume would free; null if not computed, as that can be slow.</summary>

@@ -23,7 +23,7 @@ sealed record VolumeNotes(Guid Uuid, VolumeContent Content, long SizeBytes)
 
     public DateTimeOffset Created { get; init; }
 
-    /// <summary>The template or volume that it was created from; <see cref="Guid.Empty"/> for none.</summary>
+    /// <summary>The template or volume that this volume was created from; <see cref="Guid.Empty"/> for none.</summary>
     public Guid Origin { get; init; }
 
     /// <summary>The volume is a read-only template.</summary>

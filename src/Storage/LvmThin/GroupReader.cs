@@ -43,7 +43,7 @@ sealed class GroupReader : IDisposable
             {
                 return group;
             }
-            // Its devices may have changed, as with pvmove and vgreduce.
+            // The group's devices may have changed, as with pvmove and vgreduce.
             await FindDevicesAsync();
             return await TryReadAsync()
                 ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "

@@ -104,7 +104,7 @@ static class ThinDomain
         await LeaveAsync(store, name);
     }
 
-    /// <summary>Removes the domain with all its volumes, and nothing else.</summary>
+    /// <summary>Removes the domain and its volumes, and the volume group if it was created for the domain. Foreign LVs are kept.</summary>
     /// <returns>A message about what was kept; null if everything was removed.</returns>
     public static async Task<string?> RemoveAsync(string name, bool yes, Func<Guid, ITemplateServers> templates, CancellationToken stop)
     {

@@ -67,7 +67,7 @@ class ThinStore : ILocalStore
     }
 
     /// <summary>Opens the store as its owner, and cleans up after any crash.</summary>
-    /// <param name="node">As for <see cref="StoreLock"/>.</param>
+    /// <param name="node">The owning node's address; null for a command that runs without a node.</param>
     public static async Task<ThinStore> OpenAsync(string name, Func<Guid, ITemplateServers> templates, string? node, CancellationToken stop, string? keptIn = null)
     {
         var reader = await GroupReader.OpenAsync(name);

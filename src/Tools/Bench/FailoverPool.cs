@@ -49,7 +49,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
         return await gap;
     }
 
-    /// <summary>A stopped process, like a dead host, neither renews nor refuses connections.</summary>
+    /// <summary>Freezes the SPM's process, so that like a dead host it neither renews its lease nor refuses connections.</summary>
     /// <inheritdoc cref="CrashAsync"/>
     public async Task<TimeSpan> SilenceAsync(bool comesBack)
     {

@@ -10,7 +10,7 @@ sealed class NodeFigures(string[] lines)
 
     public double this[string name] => double.Parse(lines.Single(line => line.StartsWith(name + " ", StringComparison.Ordinal))[name.Length..], CultureInfo.InvariantCulture);
 
-    /// <param name="since">Null: since the node started.</param>
+    /// <param name="since">An earlier snapshot to measure from; null to measure from the node's start.</param>
     public double MeanMilliseconds(string histogram, NodeFigures? since = null)
     {
         double Added(string part) => this[histogram + part] - (since?[histogram + part] ?? 0);

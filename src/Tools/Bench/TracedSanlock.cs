@@ -60,7 +60,7 @@ sealed class TracedSanlock : IAsyncDisposable
     public async Task<LeaseCost> EndAsync(CancellationToken stop)
     {
         holder!.Kill();
-        // Its first renewal may come later than ours, and later than the release.
+        // Poll, because sanlock's first renewal may come after ours, and even after the release.
         LeaseCost? cost = null;
         await WaitAsync("sanlock's daemon to renew and to release", () => Task.FromResult((cost = SanlockTrace.Sort(Seen(), LeaseBench.AreaBytes)) is not null), stop);
         return cost!;

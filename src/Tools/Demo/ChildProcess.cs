@@ -17,7 +17,7 @@ sealed class ChildProcess(string name, Process process, ProcessIdentity identity
     /// <summary>Valid once <see cref="HasExited"/> is true; 128 + n if signal n terminated the process.</summary>
     public int ExitCode => process.ExitCode;
 
-    /// <summary>The CPU time of all its threads so far.</summary>
+    /// <summary>The CPU time that the process has used so far, over all its threads.</summary>
     public TimeSpan ProcessorTime => process.TotalProcessorTime;
 
     public Task WaitForExitAsync(CancellationToken stop) => process.WaitForExitAsync(stop);

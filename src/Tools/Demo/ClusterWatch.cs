@@ -39,7 +39,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
 
     public static bool IsLeading(StatusReply? status) => string.Equals(status?.Role, Leading, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Runs until stopped.</summary>
+    /// <summary>Polls all running nodes until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using var timer = new PeriodicTimer(Interval);
@@ -53,7 +53,7 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
         }
         catch (OperationCanceledException)
         {
-            // Stopped.
+            // Cancellation is the normal way for the loop to end.
         }
     }
 

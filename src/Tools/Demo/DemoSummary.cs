@@ -4,7 +4,9 @@ namespace OvirtSpm.Tools.Demo;
 
 /// <summary>The results of a demo run; the last line of <c>spm demo --json</c>.</summary>
 /// <param name="Extends">The total number of extends triggered by QEMU's write thresholds.</param>
-/// <param name="ExtendsDuringFailover">Those that began before the new SPM's first durable commit and ended after the old SPM was killed.</param>
+/// <param name="ExtendsDuringFailover">
+/// The number of extends that overlapped the time from the kill of the SPM to its successor's first durable commit.
+/// </param>
 /// <param name="LatencyP50Milliseconds">
 /// The time from the threshold event until the guest can use the space, excluding extends that overlap the failover.
 /// </param>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>Lines on stderr: for logs, pipes and <c>--json</c>.</summary>
+/// <summary>Shows the run as plain lines on stderr, for logs, pipes and <c>--json</c>.</summary>
 sealed class PlainView : IDemoView
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);

@@ -4,8 +4,8 @@ namespace OvirtSpm.Tools.Demo;
 
 /// <summary>A run's temporary files: sockets, node state and, without --keep, its data.</summary>
 /// <remarks>
-/// It is created directly in a temporary directory, with a prefix that <see cref="Leftovers"/> searches for. Its <c>owner</c> file
-/// identifies the process and the boot. Child processes have its path in the <see cref="Marker"/> environment variable.
+/// The directory is created directly in a temporary directory, with a prefix that <see cref="Leftovers"/> searches for. Its <c>owner</c>
+/// file identifies the process and the boot. Child processes have its path in the <see cref="Marker"/> environment variable.
 /// </remarks>
 sealed class RunDirectory : IDisposable
 {
@@ -38,7 +38,7 @@ sealed class RunDirectory : IDisposable
     }
 
     /// <param name="keep">The directory in which to keep the data; null uses a temporary one.</param>
-    /// <exception cref="Refusal">A kept directory that already holds a LUN, or too little space.</exception>
+    /// <exception cref="Refusal">The directory to keep already holds a LUN, or there is too little space.</exception>
     public static RunDirectory Create(string? keep, long neededBytes)
     {
         if (!OperatingSystem.IsLinux())

@@ -14,7 +14,7 @@ public interface IDataDevice
     /// <summary><c>MAJOR:MINOR</c>; null for a file.</summary>
     string? Number => null;
 
-    /// <summary>512 or 4096.</summary>
+    /// <summary>The logical sector size in bytes: 512 or 4096.</summary>
     int SectorSize { get; }
 
     long SizeBytes { get; }

@@ -7,10 +7,12 @@ public sealed class SegmentTable
     readonly VolumeSegment[] segments;
     readonly long[] starts;
 
-    /// <param name="segments">In volume order, without gaps.</param>
+    /// <param name="segments">The volume's segments in order, without gaps.</param>
     /// <param name="epoch">Version of the lease under which the commit was made.</param>
     /// <param name="seqno">Sequence number of the commit.</param>
-    /// <exception cref="ArgumentException">A segment is empty, not whole sectors, outside its device, or the devices' sectors differ.</exception>
+    /// <exception cref="ArgumentException">
+    /// A segment is empty, misaligned, outside its device or overlaps another, or the devices' sector sizes differ.
+    /// </exception>
     public SegmentTable(IEnumerable<VolumeSegment> segments, ulong epoch, ulong seqno)
     {
         var joined = new List<VolumeSegment>();
@@ -53,7 +55,7 @@ public sealed class SegmentTable
     public long AllocatedBytes { get; }
 
     /// <summary>The pieces of a range of the volume, in order.</summary>
-    /// <returns>Each piece inside one segment; <c>DeviceOffsetBytes</c> is from the start of the device.</returns>
+    /// <returns>One piece for each segment that the range touches, with its offset on the device.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The range reaches outside the allocated part.</exception>
     public IEnumerable<VolumeSegment> Locate(long offsetBytes, long lengthBytes)
     {

@@ -1,5 +1,5 @@
 namespace OvirtSpm.VolumeOps.Devices;
 
 /// <summary>A range of a volume that is contiguous on one device.</summary>
-/// <param name="DeviceOffsetBytes">From the start of the device; whole sectors, like the length.</param>
+/// <param name="DeviceOffsetBytes">The offset from the start of the device. Like the length, it is a multiple of the sector size.</param>
 public sealed record VolumeSegment(IDataDevice Device, long DeviceOffsetBytes, long LengthBytes);

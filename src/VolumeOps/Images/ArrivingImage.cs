@@ -5,7 +5,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// <summary>
 /// An image whose upload starts while it is still being unpacked. The volume is completed only after the image is validated.
 /// </summary>
-/// <param name="File">Only appended to, so what has been read stays valid. A read waits for its bytes.</param>
+/// <param name="File">The file being unpacked. It is only appended to, and a read waits until its bytes have been written.</param>
 /// <param name="Extents">Where the parts of the disk are in the file.</param>
 sealed record ArrivingImage(long VirtualSizeBytes, IImageArea File, IAsyncEnumerable<MapExtent> Extents)
 {

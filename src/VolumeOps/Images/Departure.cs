@@ -13,7 +13,7 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     /// <summary>Completes when the chain is held and can be read.</summary>
     public Task Opened => session.Opened;
 
-    /// <summary>Available once <see cref="Opened"/> has completed.</summary>
+    /// <summary>The chain that is being moved; available once <see cref="Opened"/> has completed.</summary>
     public ILeavingChain? Chain { get; private set; }
 
     public long SizeBytes => Chain?.Volumes.Sum(volume => volume.AllocatedBytes) ?? 0;

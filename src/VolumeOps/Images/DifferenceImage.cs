@@ -8,7 +8,7 @@ static class DifferenceImage
     const int PieceBytes = 4 << 20;
 
     /// <param name="file">An empty, seekable stream.</param>
-    /// <param name="runs">All of the disk in order, without gaps.</param>
+    /// <param name="runs">Runs that cover the whole disk in order, without gaps.</param>
     /// <param name="read">Reads the disk. Unchanged data is read only from clusters that contain a boundary between runs.</param>
     /// <param name="isIncrement">False where the former state is an empty disk.</param>
     public static async Task WriteAsync(

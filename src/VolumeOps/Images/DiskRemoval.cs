@@ -68,7 +68,9 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         layer.Uuid != Guid.Empty && layer.Slot is { Role: not VolumeRole.Shared } slot && slot.Image == top.Slot?.Image
         && work.ChildrenOf(layer).All(other => other.Uuid == child);
 
-    /// <summary>Refuses while the disk still exists, so that the same command can be repeated. Each deletion checks again.</summary>
+    /// <summary>
+    /// Refuses before anything is deleted if a snapshot is active, so that the command can be repeated. Each deletion checks again.
+    /// </summary>
     async Task RefuseActiveAsync(VolumeInfo top, List<VolumeInfo> snapshots)
     {
         if (snapshots is [] || await work.UsersAsync(top) is not [])

@@ -44,7 +44,7 @@ sealed class DiskReplacement(ImageWork work)
         var problem = slot is null ? "its metadata is not valid. Delete it, then restore the backup"
             : slot.Role == VolumeRole.Shared ? "it is a template"
             : !volume.Tags.IsUsable || volume.Tags.MovedFrom is not null || work.IsInUse(volume) ? "another operation on it is incomplete"
-            // Guests reach such disks by their volume UUIDs, which would still lead to the old content.
+            // Guests address snapshots, and clones that share an image, by volume UUID, which would still refer to the old content.
             : VolumeReference.TopsOf(slot.Image, work.Volumes) is not [var top] || top.Uuid != volume.Uuid
                 ? "it is a snapshot, or shares its image with a clone. Restore the backup as a new disk" : null;
         return problem is null ? slot! : throw Refusal.Conflict($"volume {volume.Name} {What}: {problem}.");

@@ -117,7 +117,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <summary>The caller must hold the lock.</summary>
+    /// <summary>Returns the disk, or throws if the session is not open. The caller must hold the lock.</summary>
     T Disk() => closed ? throw (holds() ? Refusal.Conflict($"{what} is closed and accepts no more requests.") : TermEnded())
         : disk ?? throw Refusal.Unavailable($"{what} is being prepared; try again in a moment.");
 

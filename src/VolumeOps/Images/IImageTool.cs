@@ -20,7 +20,9 @@ interface IImageTool
     Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop);
 
     /// <summary>Where the last used cluster of a cow volume ends.</summary>
-    /// <remarks>The space after it is released, so the whole image is checked: <see cref="Qcow2End"/> is not enough.</remarks>
+    /// <remarks>
+    /// Callers free the space beyond this offset, so the whole image is checked instead of relying on <see cref="Qcow2End"/>.
+    /// </remarks>
     Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop);
 
     /// <summary>Computes an upper bound for the end offset of the lower layer after the upper one is merged into it.</summary>

@@ -39,6 +39,6 @@ interface ILeavingChain
     /// <summary>The template below the volumes, which stays in its domain.</summary>
     Guid? Template => Volumes[^1].Slot is { HasParent: true } slot ? slot.Parent : null;
 
-    /// <param name="offsetBytes">From the start of the volume; whole sectors.</param>
+    /// <param name="offsetBytes">The sector-aligned offset from the start of the volume.</param>
     Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into);
 }

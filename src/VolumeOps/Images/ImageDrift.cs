@@ -47,7 +47,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
     }
 
     /// <summary>Records the size to which QEMU has grown a disk: a layer of the recorded size would cut its end off.</summary>
-    /// <param name="volume">Locked by the caller.</param>
+    /// <param name="volume">The volume, which the caller must have locked.</param>
     public async Task<VolumeInfo> FollowAsync(VolumeInfo volume) => await GrownToAsync(volume) switch
     {
         null => volume,
@@ -56,7 +56,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
             + "Activate it and copy it with 'qemu-img convert', or shrink it with 'qemu-img resize --shrink'."),
         long bytes => await work.WriteSlotAsync(volume, slot => slot with
         {
-            // A raw file that is shorter than its record counts as truncated.
+            // Do not round a raw volume up: a file that is shorter than its recorded capacity counts as truncated.
             CapacityBytes = slot.Format == VolumeFormat.Raw ? bytes : CowSizes.RoundCapacity(bytes, slot.IsFlat()),
         }),
     };
@@ -80,7 +80,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         }
         catch (Refusal)
         {
-            // The request reports that itself, unless it is the repetition of one that removed the volume.
+            // The request reports an unknown volume itself, unless it repeats a request that removed the volume.
             return null;
         }
     }

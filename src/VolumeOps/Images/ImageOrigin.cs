@@ -72,7 +72,7 @@ abstract record ImageOrigin
         return chain;
     }
 
-    /// <summary>The snapshots of a live move are marked as spare until their top exists.</summary>
+    /// <summary>Also accepts the copied snapshots of a live move, which are marked as spare until their top volume exists.</summary>
     static VolumeInfo Usable(VolumeInfo volume, string otherwise, bool isKept) =>
         isKept && volume is { IsUsable: true, Mark.Kind: LiveKind.Spare } ? volume : ImageWork.Usable(volume, otherwise);
 

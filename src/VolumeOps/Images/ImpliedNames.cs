@@ -8,7 +8,7 @@ static class ImpliedNames
     {
         foreach (var reference in ChangedBy(request, work).OfType<string>())
         {
-            // Most disks end here, without a scan of the domain.
+            // Fast path: most disks have no implied names, and need no scan of the domain.
             if (Find(reference, work) is not { Slot: { } slot } volume
                 || slot.Role != VolumeRole.Internal && !HasImplied(OvirtNames.LayersOf(volume, work.Find)))
             {
@@ -73,7 +73,7 @@ static class ImpliedNames
         }
         catch (Refusal)
         {
-            // The request reports that itself, unless it repeats one that removed the volume.
+            // The request reports an unknown volume itself, unless it repeats a request that removed the volume.
             return null;
         }
     }

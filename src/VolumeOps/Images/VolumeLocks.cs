@@ -3,7 +3,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// <summary>
 /// In-memory locks on the volumes that this SPM is working on: exclusive to change a volume, shared to keep it unchanged.
 /// </summary>
-/// <remarks>They keep the operations of one SPM apart. Exclusion between hosts is the job of the activation maps.</remarks>
+/// <remarks>The locks only serialize the operations of one SPM. The activation maps provide exclusion between hosts.</remarks>
 sealed class VolumeLocks
 {
     const int Exclusive = -1;

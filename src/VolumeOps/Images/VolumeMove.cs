@@ -133,7 +133,10 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         return await target.SettleAsync(arrived);
     }
 
-    /// <summary>R48: the source may also lack a volume because it was written to and then merged, deleted or moved elsewhere.</summary>
+    /// <summary>
+    /// R48: throws unless the source recorded that this move removed the volume. Its absence proves nothing: it may have been written to
+    /// and then merged, deleted or moved elsewhere.
+    /// </summary>
     async Task RequireDepartureAsync(string volume, RequestId? departure)
     {
         var record = departure is { } id ? await source.RecallAsync(id) : null;

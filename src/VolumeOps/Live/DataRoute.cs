@@ -6,9 +6,9 @@ enum DataRoute
     /// <summary>The data path that the node is configured to use.</summary>
     Default,
 
-    /// <summary>Over NBD.</summary>
+    /// <summary>The node's NBD socket.</summary>
     Socket,
 
-    /// <summary>Through a kernel map that can hold requests for a migration, if the node has such maps; otherwise over NBD.</summary>
+    /// <summary>A device-mapper device that can hold requests during a migration, if the node supports that; otherwise NBD.</summary>
     Managed,
 }

@@ -12,6 +12,6 @@ enum LayerUse
     /// <summary>A backing layer into which a merge is writing.</summary>
     Target,
 
-    /// <summary>G4: the guest has left for another host, which may write it. This host's QEMU may still be resumed.</summary>
+    /// <summary>G4: the guest has migrated to another host, which may write to the volume. This host's QEMU may still be resumed.</summary>
     Yielded,
 }

@@ -60,7 +60,7 @@ sealed class LiveOperations
 
     public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => RunOfflineAsync(operation => Stopped.RevertAsync(asked, operation));
 
-    /// <remarks>Other steps do not wait for the copy.</remarks>
+    /// <remarks>The copy is not serialized with other steps, so they do not wait for it.</remarks>
     public async Task<VolumeInfo> PullAsync(VolumeChange.Pull asked, IProgress<double>? progress)
     {
         var (operation, top) = (NewOperation(), Guid.Empty);

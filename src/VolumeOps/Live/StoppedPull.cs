@@ -42,7 +42,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
     {
         var layers = work.Chain(upper).Select(work.Layer).ToList();
         var most = CowSizes.LimitBytes(CowSizes.MaximumBytes(upper.Slot!.CapacityBytes, work.ExtentBytes));
-        // The layer of a file reports no real size, so cap it. Any layer must be able to grow to the volume's limit.
+        // On file storage, a layer's size is only an upper bound, so cap it. Every layer must be able to grow to the volume's limit.
         layers[0] = layers[0] with { SizeBytes = Math.Max(Math.Min(layers[0].SizeBytes, DomainLimits.LargestDiskBytes), most) };
         var growing = Task.CompletedTask;
         try

@@ -29,7 +29,9 @@ interface ILeadingPool : IWorkingPool
     /// <param name="hosts">The hosts that match the operator's request; there must be exactly one.</param>
     Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
 
-    /// <summary>R19: only for an SPM that is alone in the pool. It keeps its own timeouts until it exits.</summary>
+    /// <summary>
+    /// R19: changes the pool's timeouts. The SPM must be the only host in the pool, and keeps its old timeouts until it exits.
+    /// </summary>
     /// <param name="change">Computes the new values from the current ones.</param>
     Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
 

@@ -41,7 +41,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
-        // These two confirm the term in their commits.
+        // R34: extends and fencing skip the initial term check, because their commits perform it.
         var isUrgent = request is ExtendVolumeRequest or FenceHostRequest;
         return isUrgent ? AnswerAsync() : InTermAsync(AnswerAsync);
 
@@ -102,9 +102,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    /// <summary>The last step of a subclass's constructor.</summary>
-    /// <param name="rules">Recover the kind's own operations.</param>
-    /// <param name="handlers">Answer the kind's own requests; the common ones are added.</param>
+    /// <summary>Registers the request handlers and recovery rules. A subclass must call this at the end of its constructor.</summary>
+    /// <param name="rules">The recovery rules for the storage kind's own operations.</param>
+    /// <param name="handlers">The handlers of the storage kind's own requests, to which the common ones are added.</param>
     protected void Connect(
         ImageWork work, ImageChanges images, IVolumeImager imager, LiveOperations live, IRecoveryRule[] rules, RequestHandlers handlers,
         ILogger log)
@@ -154,7 +154,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         }
     }
 
-    /// <summary>R37: everything except extends and fencing passes through here.</summary>
+    /// <summary>R37: returns its argument, or throws while this host is only the interim SPM.</summary>
     T UnlessInterim<T>(T means)
     {
         fence.RefuseInterim();

@@ -26,7 +26,7 @@ export function time(when) {
   return date.toDateString() === new Date().toDateString() ? clock.format(date) : `${day.format(date)}, ${clock.format(date).slice(0, 5)}`;
 }
 
-// "a, b and 48 others"
+// Abbreviates a list of names, as in "a, b and 48 others".
 export function names(list, most = 2) {
   return list.length <= most + 1 ? list.join(', ').replace(/, ([^,]*)$/, ' and $1') : `${list.slice(0, most).join(', ')} and ${count(list.length - most)} others`;
 }

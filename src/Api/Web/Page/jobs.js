@@ -120,7 +120,7 @@ function deleteDisk(disk) {
   });
 }
 
-// By name: a merge gives a snapshot's volume to the next newer snapshot, and this row may be seconds old.
+// Identify the snapshot by name: a merge passes its volume to the next newer snapshot, and this row may be seconds old.
 function deleteSnapshot({ disk, name }) {
   confirm({
     title: `Delete snapshot ${name}?`,

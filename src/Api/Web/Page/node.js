@@ -30,10 +30,8 @@ async function refusalOf(response) {
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// Streams the pool's state while the page is visible, and calls:
-// rows(list, fresh) with the changed rows, each [kind, name, value]; fresh marks the first message of a connection
-// link(isLive) with the state of the connection
-// refused(message, status) when access is denied
+// Streams the pool's state while the page is visible. Calls rows(list, fresh) with the changed [kind, name, value] rows, where fresh marks
+// a connection's first message; link(isLive) with the connection state; and refused(message, status) when access is denied.
 export async function follow({ rows, link, refused }) {
   for (let failures = 0; ; failures++) {
     await untilSeen();

@@ -7,7 +7,7 @@ import { drawEvents, drawGuests, drawSpace, drawTasks, drawVerdict, showLost } f
 import { pool, take } from './pool.js';
 import { show, takeVolumes } from './volumes.js';
 
-// Which part shows which kinds of rows.
+// Each drawing function, with the kinds of rows that make it redraw.
 const parts = [
   [drawVerdict, ['node', 'warnings', 'hosts', 'guests', 'disks', 'space', 'volumes']],
   [drawGuests, ['guests', 'disks', 'volumes']],

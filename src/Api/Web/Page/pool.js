@@ -2,7 +2,7 @@
 import { many, names, span } from './format.js';
 
 const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admin'];
-// These may come later than the rest, because reading them takes longer.
+// These kinds of rows may arrive after the others, because reading them takes longer.
 const late = ['volumes', 'events'];
 
 export const pool = {

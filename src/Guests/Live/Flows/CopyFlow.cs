@@ -22,7 +22,9 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <summary>Extends a target that no guest watch extends.</summary>
     protected virtual Task MakeRoomAsync() => Task.CompletedTask;
 
-    /// <summary>R46. Null if the SPM stops the job by refusing to extend its target.</summary>
+    /// <summary>
+    /// R46: returns the watch that pauses the job at the pool's reserve, or null if the SPM stops the job by refusing to extend its target.
+    /// </summary>
     protected abstract ReserveWatch? WatchReserve(VolumeInfo marked);
 
     /// <summary>Drives the task's block job until it is gone from QEMU.</summary>

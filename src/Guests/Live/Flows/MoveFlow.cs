@@ -140,7 +140,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
     }
 
-    /// <returns>False if the disk moves as one volume instead.</returns>
+    /// <returns>False if the snapshots cannot be copied, so that the disk is flattened into one volume instead.</returns>
     async Task<bool> CopyBelowAsync(GuestWork.Move move, LiveDisk disk, NodeClient other)
     {
         try

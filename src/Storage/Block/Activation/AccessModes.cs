@@ -6,7 +6,8 @@ sealed class AccessModes(
     RelocationFollower relocation, TimeProvider clock)
 {
     /// <summary>
-    /// Changes the mode so that the entry always permits at least what the export does. A writable volume's size is reread.
+    /// Changes the mode in an order such that the activation map entry always permits at least what the export does. A writable volume's
+    /// size is reread.
     /// </summary>
     /// <param name="alone">When making the volume writable, refuse even if other hosts only read it.</param>
     public async Task SetAccessAsync(Guid volume, bool readOnly, bool alone)

@@ -160,7 +160,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
 
     /// <summary>Deactivates one volume that a running guest has closed. Its backing volumes stay active.</summary>
     /// <param name="formerChild">
-    /// If given, the volume stays active if it was activated explicitly, or backs an active volume other than this one.
+    /// If given, the volume stays active if it was activated explicitly, or is the parent of an active volume other than this child.
     /// </param>
     public async Task CloseAsync(Guid volume, Guid? formerChild)
     {

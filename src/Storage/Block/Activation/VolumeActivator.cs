@@ -3,7 +3,9 @@ using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Activates volumes on this host, marking each on the LUN first (R10). Its parts manage them from then on.</summary>
+/// <summary>
+/// Activates volumes on this host, recording each in the activation map first (R10), and owns the components that manage them.
+/// </summary>
 sealed class VolumeActivator
 {
     readonly PoolDomain domain;
@@ -142,7 +144,7 @@ sealed class VolumeActivator
             {
                 RelocationFollower.RefuseRelocating(view.Group, now.Uuid);
             }
-            // After the entry is written, because only the entry keeps the slot and its lease from being reused.
+            // Acquire the lease after writing the entry, because only the entry keeps the slot and its lease from being reused.
             lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {

@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>G7: a value that changes whenever a host makes a volume writable.</summary>
 /// <remarks>
-/// It is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
+/// The stamp is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
 /// nothing. The host's entry in the activation map covers the write. Readers only compare it.
 /// </remarks>
 static class WriteStamp

@@ -8,7 +8,7 @@ using OvirtSpm.Terminal;
 
 namespace OvirtSpm.Storage.Block.Commands;
 
-/// <summary><c>spm domain repair</c>.</summary>
+/// <summary><c>spm domain repair</c>: rebuilds a LUN's label, metadata, slots and leases from what survives.</summary>
 static class RepairCommand
 {
     /// <param name="Saved">The directory that has the overwritten sectors.</param>
@@ -72,7 +72,7 @@ static class RepairCommand
         return command;
     }
 
-    /// <summary>For <c>spm metadata restore</c>, which needs the label to find the metadata areas.</summary>
+    /// <summary>Restores a lost PV label from a dump, because <c>spm metadata restore</c> needs it to find the metadata areas.</summary>
     public static async Task RestoreLabelAsync(ILun lun, MetadataArchive dump, string saveIn)
     {
         if ((await NewPhysicalVolume.ReadLabelAsync(lun.Metadata))?.PvUuid != dump.Group.PhysicalVolumes[0].Uuid

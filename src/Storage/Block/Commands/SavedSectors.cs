@@ -11,7 +11,7 @@ sealed class SavedSectors(string parent)
 
     int count;
 
-    /// <summary>Null until something has been saved.</summary>
+    /// <summary>The directory with the saved sectors; null until the first is saved.</summary>
     public string? Location { get; private set; }
 
     public void Save(IReadOnlyList<Patch> patches)

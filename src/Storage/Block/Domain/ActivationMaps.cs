@@ -68,10 +68,10 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     /// <summary>R40: whether the metadata records this boot as fenced, in which case other hosts disregard its entries.</summary>
     public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
 
-    /// <summary>As <see cref="IsFenced"/>, by the metadata that is on the LUN now.</summary>
+    /// <summary>Like <see cref="IsFenced"/>, but rereads the metadata from the LUN first.</summary>
     public async Task<bool> IsFencedAsync() => IsFenced((await domain.ReadMetadataAsync()).Group ?? domain.Latest);
 
-    /// <exception cref="Refusal">See <see cref="IsFenced"/>.</exception>
+    /// <exception cref="Refusal">The metadata records this boot as fenced (R40).</exception>
     public void RefuseFenced(VolumeGroup group)
     {
         if (IsFenced(group))

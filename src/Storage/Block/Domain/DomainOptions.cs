@@ -18,6 +18,6 @@ sealed record DomainOptions(
 
     public bool IsQuickTakeover { get; init; }
 
-    /// <summary>Smaller only in the simulation, so that the ring wraps.</summary>
+    /// <summary>The size of each metadata area. Tests reduce it, for example so that the ring buffer wraps.</summary>
     public long MetadataAreaBytes { get; init; } = DomainLimits.MetadataAreaBytes;
 }

@@ -25,7 +25,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     }
 
     /// <summary>Reads a partial view that is valid for one volume, from only the slots that it depends on.</summary>
-    /// <param name="reference">Resolving an alias requires reading all slots, except on the SPM's host.</param>
+    /// <param name="reference">A UUID or alias. Resolving an alias requires reading all slots, except on the SPM's host.</param>
     public static async Task<DomainView> ReadAsync(PoolDomain domain, VolumeGroup group, string? reference)
     {
         if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
@@ -78,12 +78,14 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
             ? await VolumeHeader.FaultAsync(Domain.Devices.Table(Group, lv), volume) ?? await TruncationAsync(volume)
             : null;
 
-    /// <summary>A guest may have grown the volume since this view was read, so a finding is confirmed against the metadata.</summary>
+    /// <summary>
+    /// Detects a truncated image. The volume may have been extended since this view was read, so its size is confirmed on the LUN.
+    /// </summary>
     public async ValueTask<string?> TruncationAsync(VolumeInfo volume) =>
         ImageOf(volume) is { } image && await VolumeHeader.TruncationAsync(image, volume.Slot) is { } fault
         && (await Domain.Lun.ReadGroupAsync()).Group?.Find(volume.Name)?.SizeBytes == image.SizeBytes ? fault : null;
 
-    /// <returns>Null if this host cannot read all of its extents.</returns>
+    /// <returns>The volume's contents; null if this host cannot read all of its extents.</returns>
     public VolumeImage? ImageOf(VolumeInfo volume) =>
         Group.Find(volume.Name) is { IsLinear: true } lv && Domain.Devices.Missing(Group, lv) is null
             ? new VolumeImage(Domain.Devices.Table(Group, lv)) : null;

@@ -113,12 +113,14 @@ sealed class PoolDomain : StorageDomain, IControlArea
     /// <summary>What this process has seen of the metadata.</summary>
     public SeenMetadata Seen { get; }
 
-    /// <summary>All volumes without a read, while this host is SPM and therefore the only writer of slots; otherwise null.</summary>
+    /// <summary>
+    /// Returns the SPM's in-memory view of all volumes while this host is SPM, and thus the only writer of slots; otherwise null.
+    /// </summary>
     public Func<DomainView?> SpmView { get; set; } = () => null;
 
     /// <summary>Reads the current metadata. If the headers have not changed since the last call, the cached text is returned.</summary>
     /// <remarks>
-    /// That is safe because a header records its text's offset, length and checksum, and every commit writes both headers.
+    /// The cache is safe because a header records its text's offset, length and checksum, and every commit writes both headers.
     /// </remarks>
     public async ValueTask<VolumeGroupRead> ReadMetadataAsync()
     {
@@ -136,7 +138,9 @@ sealed class PoolDomain : StorageDomain, IControlArea
     }
 
     /// <summary>R23: checks whether a special volume has moved since the domain was opened. Not thread-safe.</summary>
-    /// <remarks>Only another program moves them, and its text has no epoch. The read therefore omits the version check of R5.</remarks>
+    /// <remarks>
+    /// Only another program moves special volumes, and its text has no epoch. The read therefore omits the version check of R5.
+    /// </remarks>
     /// <returns>A description of what moved; null if nothing has, or if the metadata is unchanged since the last call.</returns>
     public async Task<string?> DetectMoveAsync()
     {

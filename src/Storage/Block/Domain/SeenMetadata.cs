@@ -21,7 +21,7 @@ sealed class SeenMetadata(VolumeGroup first)
     }
 
     /// <summary>R22: the newest text written by ovirt-spm, against which a takeover validates a foreign text.</summary>
-    /// <remarks>It is kept only in memory, not in the journal, so an operator can accept a loss by restarting the nodes.</remarks>
+    /// <remarks>This text is kept only in memory, not in the journal, so an operator can accept a loss by restarting the nodes.</remarks>
     public KnownGroup? Known
     {
         get

@@ -8,7 +8,9 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    /// <summary>Slots change without a commit, for example when a disk is renamed.</summary>
+    /// <summary>
+    /// How often the slots are reread without a new commit. They can change without one, for example when a disk is renamed.
+    /// </summary>
     static readonly TimeSpan SlotInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>An archive reads every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>

@@ -27,7 +27,7 @@ sealed class VolumeGroupHost(
 
     public MetadataWatch? Metadata { get; init; }
 
-    /// <summary>Null where no host can be fenced.</summary>
+    /// <summary>Powers other hosts off and on; null if fencing is not available.</summary>
     public IHostFence? Power { get; init; }
 
     public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;

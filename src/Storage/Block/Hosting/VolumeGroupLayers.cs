@@ -62,7 +62,9 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public async Task<bool> IsOpenAsync(Guid volume) => activator.Find(volume) is { Export.IsClosed: false } there && (await there.Served.UsersAsync(TimeSpan.Zero)).Count > 0;
 
-    /// <remarks>A merge by the SPM changes the generation, not the stamp.</remarks>
+    /// <remarks>
+    /// The version includes the slot's generation, because an offline merge changes the contents without renewing the write stamp.
+    /// </remarks>
     public async Task<string?> ContentVersionAsync(VolumeInfo volume)
     {
         var group = (await LunReader.ViewAsync(domain, volume.Name)).Group;

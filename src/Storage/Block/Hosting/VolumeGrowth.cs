@@ -199,7 +199,7 @@ sealed class VolumeGrowth(
 
         var asked = WithReserve(targetBytes);
         var answer = await TryGrowAsync(volume, asked, stop);
-        // R15: the last extent of a full pool is a better reserve than none.
+        // R15: if the pool is nearly full, request less, and finally omit the reserve.
         foreach (var less in new[] { WithReserve(neededBytes), neededBytes })
         {
             var isThere = reserve > 0 && less <= there?.Table.AllocatedBytes;

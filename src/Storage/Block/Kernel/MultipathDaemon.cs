@@ -14,7 +14,7 @@ sealed class MultipathDaemon(TimeProvider clock, string socket = MultipathDaemon
 {
     public const string DefaultSocket = "@/org/kernel/linux/storage/multipathd";
 
-    /// <summary>Longer than any map list.</summary>
+    /// <summary>The maximum reply size in bytes, far above that of any real map list.</summary>
     const int LongestAnswer = 16 << 20;
 
     static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(5);

@@ -8,7 +8,7 @@ namespace OvirtSpm.Storage.Block.Offline;
 /// <remarks>
 /// The second metadata area moves to the new end of the device, and its old location becomes allocatable, so a former SPM's late write to
 /// it would land in a volume. Every host id must therefore have been released cleanly (R8), or confirmed dead by an operator (R11); an
-/// expired lease is not enough (R6). A normal SPM term runs first, so that both copies are current and no operation is open.
+/// expired lease is not enough (R42). A normal SPM term runs first, so that both copies are current and no operation is open.
 /// </remarks>
 static class OfflineResize
 {

@@ -13,7 +13,7 @@ static class OfflineRestore
     const string What = "nothing was restored";
 
     /// <param name="kept">The saved metadata. It must describe the volume group that is on the LUN.</param>
-    /// <param name="acceptsLoss">Restores it even if disks lose data.</param>
+    /// <param name="acceptsLoss">Restore the metadata even if disks lose data.</param>
     /// <returns>The metadata that is current after the restore.</returns>
     /// <exception cref="Refusal">The domain is in use, the text does not match this LUN, or disks would lose data.</exception>
     public static async Task<VolumeGroup> RunAsync(

@@ -6,7 +6,7 @@ namespace OvirtSpm.Storage.Block.Offline;
 static class RestoreLosses
 {
     /// <param name="newest">The newest metadata that survives on the LUN; null if none does.</param>
-    /// <returns>One clause per volume.</returns>
+    /// <returns>A description of each volume that would lose data, or that cannot be checked.</returns>
     public static async Task<List<string>> FindAsync(PoolDomain domain, VolumeGroup dump, VolumeGroup? newest)
     {
         List<string> losses = [];
@@ -30,7 +30,7 @@ static class RestoreLosses
         return losses;
     }
 
-    /// <summary>The journal records where each commit wrote its text, which survives the loss of the headers.</summary>
+    /// <summary>Finds the last commit's text at the location that the journal records, which works even if both headers are lost.</summary>
     public static async Task<VolumeGroup?> FindInJournalAsync(PoolDomain domain, VolumeGroupRead read)
     {
         // Only the last commit: an older text could hide acknowledged changes.
@@ -64,7 +64,7 @@ static class RestoreLosses
         from index in Enumerable.Range(0, (int)segment.ExtentCount)
         select (metadata.PhysicalVolumes[segment.Areas[0].PvIndex].Uuid, segment.Areas[0].StartExtent + index);
 
-    /// <param name="mayVanish">A disk that was never written counts as 0.</param>
+    /// <param name="mayVanish">Return 0 for a thin disk without a parent that was never written, because dropping it loses no data.</param>
     static async Task<long> UsedBytesAsync(DomainView view, VolumeInfo volume, bool mayVanish)
     {
         if (volume.Slot is not { Format: VolumeFormat.Cow } slot || view.ImageOf(volume) is not { } area)

@@ -19,7 +19,7 @@ static class CopyRepair
                 throw Refusal.Damaged($"{lun.Path}: the metadata area at byte {area.OffsetBytes} is beyond the end of the device, or too "
                     + "small. Nothing was written. If the LUN was shrunk, restore its previous size.");
             }
-            // The source must survive an interruption.
+            // R49: keep the new text clear of the source text, which an interrupted repair will need again.
             var isSourceAtFront = source.Text?.OffsetBytes - area.OffsetBytes is >= 0 and var at && at < 2 * ring.MaxTextBytes;
             var offset = ring.FirstBytes + (isSourceAtFront ? 4 * ring.MaxTextBytes : 0);
             var padded = new byte[CowSizes.RoundUp(text.Length, ring.Alignment)];

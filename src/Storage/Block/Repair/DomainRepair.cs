@@ -39,7 +39,9 @@ sealed class DomainRepair(TimeProvider clock, Action<IReadOnlyList<Patch>> save,
         return [.. labels, .. plan.Steps];
     }
 
-    /// <summary>Safe while nodes run: they change a label only after they have read an intact one.</summary>
+    /// <summary>
+    /// Writes only the labels. This is safe while nodes run, because they change a label only after reading an intact one.
+    /// </summary>
     public async Task<List<RepairStep>> WriteLabelsAsync(RepairPlan plan)
     {
         var labels = plan.Steps.FindAll(step => step.Area == RepairArea.Label);

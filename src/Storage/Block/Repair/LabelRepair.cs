@@ -53,7 +53,9 @@ static class LabelRepair
         return foreign;
     }
 
-    /// <summary>Determines which secondary device the user has specified. Without its label, only its headers and size tell.</summary>
+    /// <summary>
+    /// Identifies the secondary device that the user specified: by its label or, without one, by its second metadata header and its path.
+    /// </summary>
     public static async Task<PhysicalVolume> IdentifyAsync(ILun device, StorageDomain domain)
     {
         var read = await MetadataReader.ReadAsync([device.Metadata]);

@@ -30,7 +30,10 @@ static class LockspaceRepair
         return freed;
     }
 
-    /// <summary>Of a volume's lease, only the leader record is checked: all of them together have up to 2 GiB.</summary>
+    /// <summary>
+    /// Repairs the SPM lease and the volume leases. A volume's lease is examined only if its leader record is damaged, because reading them
+    /// all could mean 2 GiB.
+    /// </summary>
     public static async Task FreeLeasesAsync(PoolDomain domain, TimeProvider clock)
     {
         await FreeLeaseAsync(domain, domain.SpmLeaseOffset, IControlArea.SpmResource, clock);

@@ -4,11 +4,11 @@ using OvirtSpm.Storage.Block.Spm.Recovery;
 namespace OvirtSpm.Storage.Block.Repair;
 
 /// <summary>The newest metadata of a domain that survives: in a copy, elsewhere in the rings, in an archive, or in the journal.</summary>
-/// <param name="Origin">Where it was found, for messages.</param>
-/// <param name="Text">Null if it does not come from the LUN.</param>
+/// <param name="Origin">Where the metadata was found, for messages.</param>
+/// <param name="Text">The text that was salvaged from the LUN; null if the metadata comes from an archive.</param>
 sealed record MetadataSource(VolumeGroup Group, string Origin, SalvagedText? Text)
 {
-    /// <summary>An intact header points to it.</summary>
+    /// <summary>An intact header points to this metadata.</summary>
     public bool IsCommitted => Text is { IsCommitted: true } && Text.Group == Group;
 
     /// <summary>A header or the journal shows that this is the last commit.</summary>

@@ -10,7 +10,7 @@ sealed class PatchedLun(ILun device) : ILun
 {
     readonly List<Patch> patches = [];
 
-    /// <summary>In the order in which they were written.</summary>
+    /// <summary>The collected writes, in the order in which they were made.</summary>
     public IReadOnlyList<Patch> Patches => patches;
 
     public string Path => device.Path;

@@ -61,7 +61,7 @@ static class RecordRepair
         return [.. hosts];
     }
 
-    /// <summary>A node writes its record again when it joins.</summary>
+    /// <summary>Erases the host records whose two copies are both damaged. A node writes its record again when it joins.</summary>
     public static async Task EraseHostRecordsAsync(PoolDomain domain)
     {
         foreach (var pair in await new HostRecordStore(domain).ReadAllAsync())
@@ -91,7 +91,7 @@ static class RecordRepair
         return bytes;
     }
 
-    /// <summary>Every activation map repeats the pool's UUID. If none survives, the pool takes the domain's.</summary>
+    /// <summary>Builds a new superblock with the pool UUID from any surviving activation map, or else with the domain's UUID.</summary>
     static async Task<Superblock> RebuildAsync(ILeaseArea spm, Guid domain)
     {
         var layout = SpmLayout.Create(spm.SectorSize);

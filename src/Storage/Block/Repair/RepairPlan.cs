@@ -26,7 +26,7 @@ sealed class RepairPlan
     /// <summary>Data that the repair itself could destroy. The user has to accept this.</summary>
     public List<string> Risks { get; } = [];
 
-    /// <summary>Devices on which another program has created something, and what.</summary>
+    /// <summary>The signatures of other programs that the repair erases, each with its device.</summary>
     public List<(string Device, FoundSignature Signature)> Foreign { get; } = [];
 
     /// <summary>The repair frees a host id under which a node may still be writing.</summary>
@@ -45,8 +45,9 @@ sealed class RepairPlan
         {
             await plan.RelabelAsync(new PatchedLun(secondary), await LabelRepair.IdentifyAsync(secondary, domain));
         }
-        // Before the copies: once these are written, a repeated repair takes the source for the last commit. A volume of an older one may
-        // have been deleted since, and its archived slot would make other data look like that disk.
+        // Repair the slots before the metadata copies, after which a repeated repair would treat the source as the last commit. Use
+        // archives only for the last commit: a volume in older metadata may have been deleted, and its archived slot would present other
+        // data as that disk.
         await SlotRepair.RunAsync(domain, source.IsLastCommit ? archives : []);
         plan.EndStep(lun, RepairArea.Records, "rebuild the damaged slots");
         await plan.RepairLeasesAsync(lun, clock);
@@ -125,7 +126,7 @@ sealed class RepairPlan
         }
     }
 
-    /// <summary>Makes a step of the writes since the previous one, if there were any.</summary>
+    /// <summary>Records the writes since the previous step as a new step, if there are any.</summary>
     void EndStep(PatchedLun lun, RepairArea area, string text)
     {
         if (lun.Patches.Except(Steps.SelectMany(step => step.Patches)).ToList() is [_, ..] patches)

@@ -85,7 +85,7 @@ sealed class BlockStoragePool : LeadingPool
 
     public override int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
 
-    /// <summary>Cached for 3 s, because it is polled every second and scans all volumes.</summary>
+    /// <summary>The pool's warnings, cached for 3 s because they are polled every second and require a scan of all volumes.</summary>
     public override IReadOnlyList<string> Warnings =>
         (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
         : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).Texts;
@@ -159,7 +159,7 @@ sealed class BlockStoragePool : LeadingPool
         return deleted;
     }
 
-    /// <summary>For status displays: cached until the next commit. Allocation decisions compute the space themselves.</summary>
+    /// <summary>The pool's space for status displays, cached until the next commit. Allocation decisions do not use this cache.</summary>
     public override PoolSpace Space()
     {
         var (group, last) = (term.Volumes.Group, space);

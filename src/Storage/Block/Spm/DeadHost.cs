@@ -40,7 +40,7 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
 
     async Task<ConfirmDeadReply> ClearAsync(KnownHost host)
     {
-        // Even a host id that was never used may need this: an unreadable map counts as listing every volume.
+        // Even a host id that was never used may need clearing: an unreadable map counts as listing every volume.
         var map = await ReadMapAsync(host);
         var cleared = map.Active().Select(entry => entry.Slot).ToList();
         var fenced = new FencedArea(term.Domain.Spm, term.Fence);

@@ -102,7 +102,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         return prepared;
     }
 
-    /// <summary>Whether the device belongs to the group, or was being added to it.</summary>
+    /// <summary>Whether the device belongs to the group, was being added to it, or can be added without wiping.</summary>
     static async Task<bool> IsOfAsync(VolumeGroup group, ILun device, LvmUuid pv, DomainOptions options) =>
         group.PhysicalVolumes.Any(one => one.Uuid == pv)
         || (await NewPhysicalVolume.PrepareAsync(device.Metadata, group.Uuid, pv, options.ExtentSizeBytes, DomainLimits.MetadataAreaBytes, wipe: false)).Volume is not null;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>Implements <c>--discard on</c>: trims the extents that were freed from a volume.</summary>
-/// <remarks>This follows the commit that frees them, so that a failed or interrupted discard never blocks a deletion or a merge.</remarks>
+/// <remarks>The discard follows the commit that frees the extents, so that its failure never blocks a deletion or a merge.</remarks>
 /// <param name="isOffline">The term ends with the request, so nothing can continue in the background.</param>
 sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline, TimeProvider clock, ILogger log)
 {

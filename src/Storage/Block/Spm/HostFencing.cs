@@ -128,7 +128,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
         var boots = map.ForeignOwners(default).Where(owner => owner.MachineId == record.MachineId).Select(owner => owner.BootId)
             .Append(record.BootId).Distinct().Select(boot => new FencedBoot(host.Id, boot).Tag).ToList();
-        // Recorded first, because the agent may power off this very host. The commit also confirms the term.
+        // Record the attempt first, because a misconfigured agent may power off the SPM itself. The commit also confirms the term.
         await RecordAttemptsAsync(host, AttemptsOn(host) + 1);
         Refusal? failure = null;
         string? staysOff;

@@ -5,10 +5,10 @@ enum HostSign
 {
     Silent,
 
-    /// <summary>Its node replies, but does not hold its host id.</summary>
+    /// <summary>The host's node replies, but does not hold its host id.</summary>
     HasLostStorage,
 
-    /// <summary>Anything else; a refused connection is an answer, too.</summary>
+    /// <summary>The host responds in any other way, including by refusing the connection.</summary>
     Answers,
 }
 

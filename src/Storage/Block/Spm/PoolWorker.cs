@@ -201,7 +201,7 @@ sealed class PoolWorker(
     {
         if (fence.IsOpen)
         {
-            // R35: a successor spares the places of this term's next ordinary texts, but not those of a repair.
+            // R35: an open term must not repair, because a successor avoids only the positions of this term's ordinary texts.
             if (await fence.ConfirmTermAsync() is null)
             {
                 Count(found, await store.HasOnlyOwnTextsAsync());

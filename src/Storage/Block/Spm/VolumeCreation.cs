@@ -22,7 +22,7 @@ sealed class VolumeCreation(
 
     /// <param name="outside">The source of the contents, if they come from outside the pool.</param>
     /// <param name="stop">Cancels and rolls back the creation until the contents have been written.</param>
-    /// <param name="amend">As in <see cref="OvirtSpm.VolumeOps.Live.CreateMarked"/>.</param>
+    /// <param name="amend">Adjusts the new volume's slot before it is written, for example to add a live operation's mark.</param>
     public async Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
         Func<VolumeSlot, VolumeSlot>? amend = null)

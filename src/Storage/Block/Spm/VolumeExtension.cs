@@ -29,7 +29,7 @@ sealed class VolumeExtension(
         if (volume.Slot.IsFlatCow() && request.SizeBytes > DomainView.MaximumBytes(volume, extent)
             && term.Volumes.Group is var group && group.Find(volume.Name) is { } lv)
         {
-            // The record lags behind a new internal snapshot, and an interim SPM may not correct it (R37).
+            // Read the sizes from the image: the slot may predate an internal snapshot, and an interim SPM may not update it (R37).
             var sizes = await imager.SizesAsync(new ImageLayer(volume.Name, VolumeFormat.Cow, lv.SizeBytes, Segments(group, lv), false));
             volume = volume with { Slot = volume.Slot!.Following(sizes) };
         }
@@ -61,7 +61,9 @@ sealed class VolumeExtension(
         return reply with { MaximumBytes = Math.Max(reply.MaximumBytes, reply.AllocatedBytes) };
     }
 
-    /// <summary>R45: a guest that migrates to an earlier release would read zeros beyond the device that was set up for it there.</summary>
+    /// <summary>
+    /// R45: fails if an earlier release has the volume active: a guest migrating there would read zeros past its device's end.
+    /// </summary>
     /// <remarks>Checked after the commit: a host that activates the volume later sees the new size (R10).</remarks>
     async Task RefuseEarlierReadersAsync(VolumeInfo volume, int? writer)
     {
@@ -297,7 +299,7 @@ sealed class VolumeExtension(
         };
     }
 
-    /// <summary>Calculated once for all extends of a commit.</summary>
+    /// <summary>The pool's spare space, calculated once for all extends of a commit.</summary>
     long SpareBytes(VolumeGroup group) => (spare is { } last && ReferenceEquals(last.Group, group) ? last
         : spare = new(group, SpaceRules.Of(group, term.Domain.Devices).SpareBytes)).Bytes;
 

@@ -135,7 +135,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         if (StatusOf(At(from)) is { } status && (status.Mode & Libc.S_IFMT) == Libc.S_IFDIR)
         {
-            Flush(At(from)); // make its entries durable before the rename
+            Flush(At(from)); // make the directory's entries durable before the rename
         }
         if (Libc.rename(At(from), At(to)) != 0)
         {
@@ -167,7 +167,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         if (StatusOf(outside) is { } old && StatusOf(At(taken)) is { } now && IsSameFile(old, now))
         {
-            // The path may be another spelling of the volume's own.
+            // Validate the path before deleting it: it may be another name for the volume's own path in the domain.
             new AllowedPaths(allowed).Require(outside);
             System.IO.File.Delete(outside);
             Flush(System.IO.Path.GetDirectoryName(outside)!);

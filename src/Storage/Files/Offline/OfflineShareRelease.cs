@@ -80,7 +80,7 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
             LiveMarks.RefuseAny((await domain.Storage.VolumesAsync()).All, $"{domain.Path}: {What}");
             if (await FileStorage.SettingsAsync(domain.Share) is { } now && now.Pool.Epoch >= fence.Epoch)
             {
-                return new Led<ulong>.EpochNotAbove(now.Pool.Epoch); // R22
+                return new Led<ulong>.EpochNotAbove(now.Pool.Epoch); // R22: the epoch must exceed the stored one
             }
             return new Led<ulong>.Done(await HandBackAsync(domain.Share, fence));
         }, stop);

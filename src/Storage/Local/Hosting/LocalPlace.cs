@@ -100,7 +100,7 @@ abstract class LocalPlace : DomainPlace
     protected abstract Task<ILocalStore> ReadAsync();
 
     /// <summary>Opens the store to change it.</summary>
-    /// <param name="node">The address of the node that will own it; null for a command.</param>
+    /// <param name="node">The address of the node that will own the store; null for a command.</param>
     protected abstract Task<ILocalStore> OwnAsync(string? node, CancellationToken stop);
 
     static void Note(string note) => Console.Error.WriteLine($"spm: {note}");

@@ -67,7 +67,7 @@ sealed class StoreLock : IDisposable
         }
         catch (IOException)
         {
-            return null; // it is being written
+            return null; // the owner file is missing or being written
         }
     }
 }

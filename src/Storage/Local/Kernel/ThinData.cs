@@ -3,7 +3,7 @@ using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.Local.Kernel;
 
-/// <summary>Zeroes whole chunks of a thin volume by discarding them. The kernel would allocate chunks and write zeros to them.</summary>
+/// <summary>Zeroes whole chunks of a thin volume by discarding them; an ordinary zeroing request would allocate them.</summary>
 /// <param name="chunkBytes">The pool's chunk size; 0 to never zero by discarding.</param>
 sealed class ThinData(IDataDevice device, int sectorSize, long chunkBytes) : IDataDevice
 {

@@ -5,7 +5,9 @@ using OvirtSpm.DataPath.Nbd.Client;
 namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>Presents an NBD export as an image file of the declared format.</summary>
-/// <remarks>QEMU's tools read it through a socket of this process, as they read files, because they run as an unprivileged user.</remarks>
+/// <remarks>
+/// QEMU's tools read the export through a socket of this process, as they read files, because they run as an unprivileged user.
+/// </remarks>
 sealed class NbdImage : IImageFile
 {
     const int DefaultPort = 10809;

@@ -6,7 +6,7 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// An administrator's helper program for one URL scheme: <c>attach URI</c> prints a local path or NBD address, and <c>detach URI</c>
 /// releases it.
 /// </summary>
-/// <remarks>It runs as root with user-supplied input, so the program and its directory must be writable only by root.</remarks>
+/// <remarks>The program runs as root with user-supplied input, so it and its directory must be writable only by root.</remarks>
 sealed class SchemeProgram
 {
     public const string DefaultFolder = "/etc/spm/schemes";
@@ -75,7 +75,7 @@ sealed class SchemeProgram
         using var limit = new CancellationTokenSource(Limit, clock);
         using var process = QemuProcess.Start(program, [verb, address.Typed], "/", $"{program} no longer exists.", createsFiles: true);
         var (answer, complaint) = (new CapturedOutput(process.StandardOutput), new CapturedOutput(process.StandardError));
-        // Kill its children, too, or a hung mount command would keep running.
+        // Kill the program's children, too, or a hung mount command would keep running.
         if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
             throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await ErrorTextAsync(complaint)}.");

@@ -56,7 +56,7 @@ sealed class SharedFetch(Func<IProgress<double>, CancellationToken, Task<StoredV
 
     async Task<StoredVolume> RunAsync()
     {
-        await Task.Yield(); // the first caller holds the gate
+        await Task.Yield(); // continue outside the lock that the first caller holds
         return await copy(this, stop.Token);
     }
 

@@ -10,8 +10,8 @@ namespace OvirtSpm.Storage.LvmThin.Linked;
 /// Manages kernel NBD devices that read from a Unix socket. They outlive this process, and are identified by the socket's path.
 /// </summary>
 /// <remarks>
-/// Each has a single connection. With several, the kernel drops one that is silent for 30 s, as when a template's source is down; with one,
-/// it waits. If the server exits, requests wait for a reconnection and are then resent.
+/// Each device has a single connection. With several, the kernel drops one that is silent for 30 s, as when a template's source is down;
+/// with one, it waits. If the server exits, requests wait for a reconnection and are then resent.
 /// </remarks>
 static class NbdDevices
 {
@@ -41,7 +41,7 @@ static class NbdDevices
 
     /// <summary>Connects a new device to the socket, or reconnects its existing device if that has lost its connection.</summary>
     /// <param name="socketPath">The socket, whose path the kernel stores as the device's backend identifier.</param>
-    /// <returns>Its device number, <c>MAJOR:MINOR</c>.</returns>
+    /// <returns>The NBD device's number, as <c>MAJOR:MINOR</c>.</returns>
     /// <exception cref="Refusal">The kernel has no NBD client, or rejected the request.</exception>
     /// <exception cref="IOException">No server is listening on the socket.</exception>
     public static async Task<string> ConnectAsync(string socketPath, string export, CancellationToken stop)

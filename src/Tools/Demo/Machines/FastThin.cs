@@ -42,8 +42,8 @@ sealed class FastThin : IFastDisk
     }
 
     /// <summary>
-    /// Removes the volume groups of killed runs. They must also be on a single loop device, because a group on a real disk could have such
-    /// a name.
+    /// Removes the volume groups of killed runs. Only groups on a single loop device are removed, because a group on a real disk could have
+    /// such a name.
     /// </summary>
     public static async Task RemoveLeftoversAsync(Action<string> report)
     {

@@ -29,7 +29,8 @@ static class MachinesDemo
             return await RunInNamespaceAsync(stop);
         }
         IDemoView view = new PlainView();
-        // Before the volume groups: a dmeventd that lvm2 started keeps a killed run's mounts until their mount points are removed.
+        // Remove leftover directories before volume groups: a dmeventd that lvm2 started keeps a killed run's mounts until their mount
+        // points are removed.
         Leftovers.Remove(view.Report);
         if (kind == LocalDomain.Thin)
         {

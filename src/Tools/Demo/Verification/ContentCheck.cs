@@ -81,7 +81,7 @@ static class ContentCheck
             }
             catch (IOException) when (attempt < 1000)
             {
-                // Its socket appears when the image is open.
+                // Retry: qemu-nbd may not have created its socket yet.
                 await Task.Delay(10, stop);
             }
         }

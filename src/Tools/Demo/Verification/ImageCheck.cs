@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Tools.Demo.Verification;
 
-/// <summary><c>qemu-img check</c> of a volume through the node's socket.</summary>
+/// <summary>Runs <c>qemu-img check</c> on an active volume.</summary>
 static class ImageCheck
 {
     /// <param name="blockDevice">The <c>-blockdev</c> options from the volume's read-only activation.</param>

@@ -47,7 +47,7 @@ sealed record LvmReport(
 
     static string[] Tags(JsonElement row, string column) => Text(row, column).Split(',', StringSplitOptions.RemoveEmptyEntries);
 
-    /// <param name="ranges"><c>/dev/loop0:12-15</c></param>
+    /// <param name="ranges">A value of lvm2's seg_pe_ranges, such as <c>/dev/loop0:12-15</c>.</param>
     static long FirstExtentOf(string ranges)
     {
         var range = ranges.Split(' ')[0];

@@ -13,7 +13,7 @@ sealed class Sanlock(ChildProcesses children)
     public Task<ToolOutcome> ReadResourceAsync(string lockspace, string resource, LeasePlace place, CancellationToken stop) =>
         RunAsync(stop, "direct", "read_leader", "-r", $"{lockspace}:{resource}:{place}");
 
-    /// <summary>The lines <c>name value</c> of <c>read_leader</c>.</summary>
+    /// <summary>Parses the <c>name value</c> lines that <c>read_leader</c> prints.</summary>
     public static IReadOnlyDictionary<string, string> Fields(ToolOutcome outcome)
     {
         var fields = new Dictionary<string, string>();

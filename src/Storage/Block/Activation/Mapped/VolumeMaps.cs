@@ -78,7 +78,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
         }
     });
 
-    /// <summary>R43: for a map that was left by an earlier run of this node, which may have missed a relocation.</summary>
+    /// <summary>R43: updates a read-only map that a previous node process left behind, and that may have missed a relocation.</summary>
     public Task RelocateAsync(VolumeGroup group, LogicalVolume volume, SegmentTable table) =>
         Task.Run(() => MappedVolume.Relocate(mapper, MapIdentity.Of(group, volume).Uuid, table));
 

@@ -6,6 +6,6 @@ interface IMultipath
     /// <returns>Null if the path is not a multipath device, or its state cannot be read.</returns>
     MultipathMap? Find(string path);
 
-    /// <summary>Asks multipathd, which may not answer.</summary>
+    /// <summary>Queries multipathd for the map's queueing limit, which is unknown if the daemon does not respond.</summary>
     Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop);
 }

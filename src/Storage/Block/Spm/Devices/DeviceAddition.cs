@@ -62,7 +62,9 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         return Reply(device, made.Uuid, done.Edit is EditOutcome.Done, done.Group);
     }
 
-    /// <summary>Only its label proves that the hosts see the same LUN. If one does not, the label is erased again.</summary>
+    /// <summary>
+    /// Requires every running host to find the new label, which proves that it sees the same LUN. Otherwise erases the label.
+    /// </summary>
     async Task RequireSeenAsync(HostViews views, ILun device, NewPhysicalVolume made, string hint)
     {
         var what = $"{device.Path} was not added";

@@ -15,7 +15,7 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
         var hasBegun = false;
         try
         {
-            // A merge of the parent rewrites this volume's header.
+            // Lock the parent too, because merging it rewrites this volume's header.
             using var locked = work.Locks.Share(new[] { volume.Uuid, volume.Parent }.Where(uuid => uuid != Guid.Empty));
             RefuseChanging(volume);
             if (await IsWrittenAsync(volume))

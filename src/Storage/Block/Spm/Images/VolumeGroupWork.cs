@@ -47,7 +47,7 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
                 // Reread the slot while holding the entry, because the cached copy may be stale.
                 await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
             }
-            // R34: until the hold, a guest could write to extents that only a successor knows of.
+            // R34: before the hold was taken, a successor may have extended the volume, so check that this host is still SPM.
             await term.Fence.RequireTermAsync();
             return holds;
         }

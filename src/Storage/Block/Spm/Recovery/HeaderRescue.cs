@@ -43,7 +43,7 @@ static class HeaderRescue
         _ => [],
     };
 
-    /// <summary>A late header can revert a half-written commit. A node that has read that commit accepts nothing older (R5).</summary>
+    /// <summary>Whether this node has read the journal's last, unconfirmed commit. If so, it accepts nothing older (R5).</summary>
     static bool HasSeenLastCommit(PoolDomain domain, JournalReading journal) =>
         journal.Log?.Unsettled is { Commit: { } commit } last
         && domain.Seen.Newest == new MetadataVersion(last.Position.Epoch, commit.Seqno);

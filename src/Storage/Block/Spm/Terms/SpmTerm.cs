@@ -75,7 +75,7 @@ sealed class SpmTerm : ITerm
             }
             if (domain.MovedSince(store.Current) is { } movedBefore)
             {
-                return new TermStart.Failed(movedBefore); // R23: before anything is written
+                return new TermStart.Failed(movedBefore); // R23: fail before the takeover commit
             }
             var (above, judgedBy) = (0ul, store.Current.Version);
             OperationJournal? journal = null;

@@ -15,7 +15,7 @@ sealed record TermPlan(TermTags Tags, bool WasFalselySuspected = false)
     public bool IsOpen => Tags is { Open: not null, Spared: null };
 
     /// <param name="terms">Null for an offline command, which has waited for the end of an open term and opens none.</param>
-    /// <param name="here">Where the predecessor is writing, in case no earlier interim SPM has recorded that.</param>
+    /// <param name="here">The predecessor's text and journal positions; used unless an earlier interim SPM has recorded them.</param>
     public static async Task<TermPlan> CreateAsync(VolumeGroup found, PoolFence fence, OpenTerms? terms, SparedPlaces here)
     {
         if (terms is null)

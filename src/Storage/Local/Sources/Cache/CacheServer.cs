@@ -47,7 +47,7 @@ static class CacheServer
             }
             catch (IOException) when (tries > 0)
             {
-                // Retry, because a process that tests the lock holds it briefly.
+                // Retry briefly, in case the lock's previous holder is still exiting.
                 await Task.Delay(TimeSpan.FromMilliseconds(50), stop);
             }
             catch (IOException)

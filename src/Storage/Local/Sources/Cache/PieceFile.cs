@@ -223,7 +223,7 @@ sealed class PieceFile : IDisposable
     }
 }
 
-/// <summary>These values are stored in the cache file and must not change.</summary>
+/// <summary>The state of a cached piece. The values are stored in the cache file and must not change.</summary>
 enum PieceState : byte
 {
     Missing = 0,

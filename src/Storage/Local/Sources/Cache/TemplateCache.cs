@@ -150,7 +150,7 @@ sealed class TemplateCache(PieceFile file, PieceSource source, ILogger log) : IN
     async Task RunAsync(int piece, Fetch fetch)
     {
         await room.WaitAsync();
-        await Task.Yield(); // the caller holds the gate
+        await Task.Yield(); // continue outside the lock that the caller holds
         try
         {
             var content = new byte[file.LengthOf(piece)];

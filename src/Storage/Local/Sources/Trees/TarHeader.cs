@@ -23,7 +23,7 @@ sealed class TarHeader(byte[] block)
 
     public TarEntryType Type => (TarEntryType)block[156];
 
-    /// <summary>Only a POSIX header has a prefix; GNU's keeps times there.</summary>
+    /// <summary>The entry's path. Only a POSIX header has a path prefix; a GNU header stores timestamps in that field.</summary>
     public string Name => block.AsSpan(257).StartsWith("ustar\0"u8) && block[345] != 0
         ? $"{Text(block.AsSpan(345, 155))}/{Text(block.AsSpan(0, 100))}"
         : Text(block.AsSpan(0, 100));

@@ -41,7 +41,7 @@ static class TailRemoval
         }
         catch (RemovalStuckException)
         {
-            // The status reports it. The volume's next activation or deactivation removes the rest.
+            // The node's status reports the stuck removal. The volume's next activation or deactivation removes the rest.
         }
     }
 

@@ -50,7 +50,7 @@ internal sealed class TailStack
     /// <summary>G4: no write reaches the volume, and only <see cref="SetAccess"/> changes that.</summary>
     public bool IsStandby => _chain is { EndBytes: 0, IsDropped: false };
 
-    /// <summary>In standby, reads wait, too.</summary>
+    /// <summary>The stack is in standby, and holds reads as well as writes.</summary>
     public bool HoldsReads => IsStandby && _readableBytes == 0;
 
     public bool IsShaped => _shaped == (_chain.EndBytes, HeldGate(_chain));
@@ -328,7 +328,7 @@ internal sealed class TailStack
     }
 
     /// <summary>
-    /// Adds a hold at <paramref name="end"/>, unless the volume is at its maximum size, is read-only, or holds no writes.
+    /// Adds a hold at <paramref name="end"/>, unless the volume is read-only or at its maximum size, or holding is disabled.
     /// </summary>
     private void Hold(long end)
     {

@@ -5,8 +5,8 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 /// <summary>A mapped volume that holds writes beyond its end until it has been extended.</summary>
 /// <remarks>
 /// The kernel performs all guest I/O; this class polls for held requests, requests extends, and releases them. If the process is killed,
-/// requests stay held until the node restarts or the guard fails them. After a clean shutdown nothing is held, and a write beyond the end
-/// fails with ENOSPC.
+/// requests stay held until the node restarts or the guard fails them. After a clean shutdown, a write beyond the end fails with ENOSPC;
+/// only a volume in standby (G4) keeps holding requests.
 /// </remarks>
 internal sealed class TailedVolume : IMappedVolume
 {
@@ -16,7 +16,9 @@ internal sealed class TailedVolume : IMappedVolume
     /// <summary>The interval between checks for a hold that another program has resumed.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>A scan tries several reads in a row, which need not each wait for the hold limit.</summary>
+    /// <summary>
+    /// How long further stray reads fail promptly once the first has reached the hold limit: a device scan issues several in a row.
+    /// </summary>
     private static readonly TimeSpan FailStraysFor = TimeSpan.FromSeconds(5);
 
     private readonly IDeviceMapper _mapper;
@@ -151,7 +153,9 @@ internal sealed class TailedVolume : IMappedVolume
         }
     }
 
-    /// <summary>R31: stops holding requests when the node shuts down, because nothing would release them afterwards.</summary>
+    /// <summary>
+    /// R31: stops holding requests at shutdown, because nothing would release them afterwards. A standby hold (G4) stays.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await EndAsync();
