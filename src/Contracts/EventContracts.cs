@@ -7,7 +7,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="Limit">The maximum number of events to return.</param>
 public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = null, string? Kind = null, int? Limit = null) : IPoolRequest<IReadOnlyList<PoolEvent>>
 {
-    public const int UsualLimit = 1000, MostLimit = 10_000;
+    public const int DefaultLimit = 1000, MaxLimit = 10_000;
 
     bool IPoolRequest.OnlyReads => true;
 
@@ -16,11 +16,11 @@ public sealed record EventsRequest(long? After = null, DateTimeOffset? Since = n
     /// <exception cref="Refusal">The limit is out of range.</exception>
     public IReadOnlyList<PoolEvent> Choose(IEnumerable<PoolEvent> events)
     {
-        if (Limit is < 1 or > MostLimit)
+        if (Limit is < 1 or > MaxLimit)
         {
-            throw Refusal.Invalid($"a limit of {Limit} events is out of range: use 1 to {MostLimit}.");
+            throw Refusal.Invalid($"a limit of {Limit} events is out of range: use 1 to {MaxLimit}.");
         }
-        var most = Limit ?? UsualLimit;
+        var most = Limit ?? DefaultLimit;
         var wanted = events.Where(one => !(one.Number <= After) && !(one.Time < Since) && (Kind is null || one.Kind == Kind)).ToList();
         return After is null ? [.. wanted.TakeLast(most)] : [.. wanted.Take(most)];
     }

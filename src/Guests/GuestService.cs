@@ -169,10 +169,10 @@ sealed class GuestService(
         [.. guests.Values.Where(guest => guest.Watch.State.Connected && guest.Disk(volume) is { Phase: not DiskPhase.Lost }).Select(guest => guest.Name).Order(StringComparer.Ordinal)];
 
     /// <summary>A volume's growth parameters, from its guest's writes; null if no watched guest has it.</summary>
-    public GrowthReply? GrowthOf(Guid volume) => guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? Weigh(disk) : null;
+    public GrowthReply? GrowthOf(Guid volume) => guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? DescribeGrowth(disk) : null;
 
     /// <summary>Returns null for volumes that grow without extends.</summary>
-    GrowthReply? Weigh(DiskState disk)
+    GrowthReply? DescribeGrowth(DiskState disk)
     {
         if (GrowsAlone is not null)
         {
@@ -281,7 +281,7 @@ sealed class GuestService(
                 options with { PollInterval = BorrowedMonitor.PollInterval })
             : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
         watch.Changed += new GuestPauses(name, clock, History).OnChanged;
-        return new MonitoredGuest(name, qmp, watch, Weigh, GrowsAlone, log);
+        return new MonitoredGuest(name, qmp, watch, DescribeGrowth, GrowsAlone, log);
     }
 
     IGuestMonitor? MonitorOf(string address) => LibvirtAddress.DomainOf(address) is { } domain ? Libvirt?.MonitorOf(domain) : null;

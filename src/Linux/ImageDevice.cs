@@ -46,7 +46,7 @@ sealed class ImageDevice : IImageFile
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => image.ReadAsync(offsetBytes, buffer);
 
-    public bool TryKeepWritersAway() => ImageLocks.TryKeepWritersAway(locks);
+    public bool TryLockOutWriters() => ImageLocks.TryKeepWritersAway(locks);
 
     public void Dispose()
     {

@@ -83,7 +83,7 @@ public sealed class ImageFile : IImageFile
         return (true, end > offsetBytes ? Math.Min(end, SizeBytes) : SizeBytes);
     }
 
-    public bool TryKeepWritersAway() => ImageLocks.TryKeepWritersAway(handle);
+    public bool TryLockOutWriters() => ImageLocks.TryKeepWritersAway(handle);
 
     public bool HasChanged => RandomAccess.GetLength(handle) != SizeBytes || File.GetLastWriteTimeUtc(handle) != written;
 

@@ -8,7 +8,7 @@ static class JournalStream
     /// <param name="variable">
     /// JOURNAL_STREAM: the device and inode of the journal's stream. It is inherited even if stderr is redirected.
     /// </param>
-    public static unsafe bool ReadsErrors(string? variable)
+    public static unsafe bool IsStandardError(string? variable)
     {
         FileStatus status;
         return variable is not null && Libc.statx(StandardError, "", Libc.AT_EMPTY_PATH, Libc.STATX_INO, &status) == 0

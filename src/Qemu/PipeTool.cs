@@ -15,7 +15,7 @@ sealed class PipeTool : IAsyncDisposable
     {
         var missing = $"{program} is not installed; it is needed to unpack this file. Install {package}.";
         // Use the C locale, because the program's messages are parsed.
-        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, talks: true, createsFiles);
+        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, keepInputOpen: true, createsFiles);
         (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);
     }
 
@@ -29,12 +29,12 @@ sealed class PipeTool : IAsyncDisposable
     {
         await Input.DisposeAsync();
         await process.WaitForExitAsync(stop);
-        return process.ExitCode == 0 ? null : await complaint.SentenceAsync(clock) is { Length: > 0 } message ? message
+        return process.ExitCode == 0 ? null : await complaint.SummaryAsync(clock) is { Length: > 0 } message ? message
             : $"it exited with {process.ExitCode}";
     }
 
     /// <summary>Returns the program's standard error after it has exited, whatever its exit code.</summary>
-    public Task<string> ErrorsAsync() => complaint.SentenceAsync(clock);
+    public Task<string> ErrorsAsync() => complaint.SummaryAsync(clock);
 
     /// <summary>Kills the program, which unblocks any wait for its exit or its output.</summary>
     public void Kill() => process.Kill();

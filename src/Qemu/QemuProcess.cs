@@ -15,17 +15,17 @@ static class QemuProcess
     /// The working directory. The tool opens the sockets there by relative name, so it needs no access to the parent directories.
     /// </param>
     /// <param name="missingMessage">The error message if the program is not installed.</param>
-    /// <param name="talks">The caller writes to the tool's standard input.</param>
+    /// <param name="keepInputOpen">The caller writes to the tool's standard input.</param>
     /// <param name="createsFiles">
     /// The tool creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
     /// <exception cref="Refusal">The program is not installed, or cannot be started.</exception>
-    public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage, bool talks = false, bool createsFiles = false)
+    public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage, bool keepInputOpen = false, bool createsFiles = false)
     {
         // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.
         var found = Find(program) ?? throw Refusal.Unavailable(missingMessage);
         return parent.StartAsync([.. createsFiles ? [] : ToolUser.Options, "--", found, .. arguments],
-            $"a killed spm would leave {program} behind", directory, keepInputOpen: talks).GetAwaiter().GetResult();
+            $"a killed spm would leave {program} behind", directory, keepInputOpen: keepInputOpen).GetAwaiter().GetResult();
     }
 
     public static string? Find(string program) => ProcessRunner.Find(program);

@@ -44,7 +44,7 @@ sealed class StorageDaemon : IAsyncDisposable
     {
         var process = QemuProcess.Start(
             "qemu-storage-daemon", [.. nodes, "--chardev", "stdio,id=qmp", "--monitor", "chardev=qmp"], directory,
-            "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", talks: true);
+            "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", keepInputOpen: true);
         var complaint = process.StandardError.ReadToEndAsync(CancellationToken.None);
         try
         {

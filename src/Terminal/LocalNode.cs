@@ -5,7 +5,7 @@ namespace OvirtSpm.Terminal;
 /// <summary>Finds the address of this host's node.</summary>
 static class LocalNode
 {
-    const string Usual = "http://127.0.0.1:7400";
+    const string DefaultUrl = "http://127.0.0.1:7400";
 
     /// <param name="state">The directory in which a running node keeps its address.</param>
     /// <returns>
@@ -20,11 +20,11 @@ static class LocalNode
         }
         try
         {
-            return File.ReadAllText(Path.Combine(state, "url")) is { Length: > 0 } written ? TypedAddress.Parse(written.Trim()) : Usual;
+            return File.ReadAllText(Path.Combine(state, "url")) is { Length: > 0 } written ? TypedAddress.Parse(written.Trim()) : DefaultUrl;
         }
         catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or Refusal)
         {
-            return Usual;
+            return DefaultUrl;
         }
     }
 }

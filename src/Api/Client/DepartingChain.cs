@@ -27,7 +27,7 @@ static class DepartingChain
                 throw Wrong($"volume {volume.Name} is not based on {below}");
             }
             var hasWholeExtents = reply.ExtentBytes > 0 && volume.AllocatedBytes > 0 && volume.AllocatedBytes % reply.ExtentBytes == 0;
-            if (!hasWholeExtents || volume.AllocatedBytes > MostBytes)
+            if (!hasWholeExtents || volume.AllocatedBytes > MaxVolumeBytes)
             {
                 throw Wrong($"volume {volume.Name} has {volume.AllocatedBytes} bytes in extents of {reply.ExtentBytes}");
             }
@@ -36,7 +36,7 @@ static class DepartingChain
     }
 
     /// <summary>An upper bound for any LV: a fully grown thin volume of the largest disk.</summary>
-    const long MostBytes = 2 * DomainLimits.LargestDiskBytes;
+    const long MaxVolumeBytes = 2 * DomainLimits.LargestDiskBytes;
 
     static MovedVolume Read(DepartingVolumeReply volume) => volume is { Slot.Length: SlotGeometry.TextBytes } && VolumeSlot.TryParse(volume.Slot, out var slot) == SlotError.None
         ? new MovedVolume(volume.Volume, volume.AllocatedBytes, slot!)

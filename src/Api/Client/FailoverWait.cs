@@ -10,7 +10,7 @@ namespace OvirtSpm.Api.Client;
 sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? progress, CancellationToken stop)
 {
     /// <summary>Limits failures that look like a lost term but persist, such as a full metadata area.</summary>
-    const int MostRestarts = 8;
+    const int MaxRestarts = 8;
 
     /// <summary>An attempt that ran for longer than this had an SPM, so its failure starts a new wait.</summary>
     static readonly TimeSpan LongAttempt = TimeSpan.FromSeconds(30);
@@ -56,7 +56,7 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
             }
             catch (Refusal refusal) when (IsCausedByFailover(refusal))
             {
-                if (Clock.GetElapsedTime(began) > LongAttempt && ++restarts <= MostRestarts)
+                if (Clock.GetElapsedTime(began) > LongAttempt && ++restarts <= MaxRestarts)
                 {
                     waitingSince = null;
                 }
@@ -94,7 +94,7 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
     /// <returns>False if the operation is not to be repeated.</returns>
     async Task<bool> WaitAsync(Refusal refusal)
     {
-        if (stop.IsCancellationRequested || HasLostTerm(refusal) && ++restarts > MostRestarts
+        if (stop.IsCancellationRequested || HasLostTerm(refusal) && ++restarts > MaxRestarts
             || await QuickDomainsAsync() is not [_, ..] domains)
         {
             return false;

@@ -9,7 +9,7 @@ namespace OvirtSpm.Api.Client;
 sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder, IDisposable
 {
     /// <summary>Limits redirects: while the role moves, two hosts may briefly redirect to each other.</summary>
-    const int MostHosts = 10;
+    const int MaxHops = 10;
 
     /// <summary>Limits the wait for a host's key to a few seconds, because an earlier release never publishes one.</summary>
     const int MaxKeyLookups = 5;
@@ -64,7 +64,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         for (var hosts = 1; ; hosts++)
         {
             using var response = await SendAsync(context, next, caller, body);
-            if (response.StatusCode == HttpStatusCode.TemporaryRedirect && response.Headers.Location is { } location && hosts < MostHosts && body is not null)
+            if (response.StatusCode == HttpStatusCode.TemporaryRedirect && response.Headers.Location is { } location && hosts < MaxHops && body is not null)
             {
                 next = new Uri(next, location);
                 continue;

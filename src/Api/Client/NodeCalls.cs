@@ -13,7 +13,7 @@ namespace OvirtSpm.Api.Client;
 sealed class NodeCalls : IDisposable
 {
     /// <summary>While the role moves, two nodes may briefly redirect to each other.</summary>
-    const int MostRedirects = 50;
+    const int MaxRedirects = 50;
 
     readonly HttpClient http;
     readonly ResiliencePipeline retry;
@@ -113,7 +113,7 @@ sealed class NodeCalls : IDisposable
             using var request = ask();
             request.RequestUri = next ?? request.RequestUri;
             var response = await http.SendAsync(request);
-            if (NextOf(response) is not { } there || redirects == MostRedirects)
+            if (NextOf(response) is not { } there || redirects == MaxRedirects)
             {
                 return response;
             }

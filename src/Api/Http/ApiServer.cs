@@ -78,7 +78,7 @@ static class ApiServer
             app.Use(new Audit(audit, node.History, TimeProvider.System).WatchAsync);
         }
         app.Use(ApiErrors.HandleAsync);
-        app.Use(new WebPages(settings.Names).CheckAsync);
+        app.Use(new CrossSiteGuard(settings.Names).CheckAsync);
         app.UseRouting();
         app.Use(access.CheckAsync);
         app.Use(RouteNames.DecodeAsync);

@@ -16,7 +16,7 @@ namespace OvirtSpm.Api.Http;
 sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clock)
 {
     /// <summary>The maximum number of denials logged per second, so that a flood of requests cannot fill the disk.</summary>
-    const int MostRefusals = 10;
+    const int MaxDenialsPerSecond = 10;
 
     /// <summary>
     /// Routes for notices between nodes. They are excluded by path, because earlier releases have no key that identifies them as hosts.
@@ -92,7 +92,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
             {
                 (secondBegan, thisSecond) = (clock.GetTimestamp(), 0);
             }
-            if (++thisSecond <= MostRefusals)
+            if (++thisSecond <= MaxDenialsPerSecond)
             {
                 line = Line(context, "refused") with { More = left > 0 ? left : null };
                 left = 0;

@@ -12,7 +12,7 @@ namespace OvirtSpm.Api.Http;
 /// <param name="warn">Called when the server starts refusing connections.</param>
 sealed class ConnectionLimit(int most, Action<string>? warn)
 {
-    const int Most = 16384;
+    const int MaxConnections = 16384;
 
     readonly Dictionary<IPAddress, int> open = [];
     int total;
@@ -22,7 +22,7 @@ sealed class ConnectionLimit(int most, Action<string>? warn)
     public static int OfThisProcess() =>
         File.ReadLines("/proc/self/limits").FirstOrDefault(line => line.StartsWith("Max open files", StringComparison.Ordinal))
             ?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, _, _, var soft, ..]
-        && int.TryParse(soft, CultureInfo.InvariantCulture, out var files) ? Math.Min(Most, files / 4) : Most;
+        && int.TryParse(soft, CultureInfo.InvariantCulture, out var files) ? Math.Min(MaxConnections, files / 4) : MaxConnections;
 
     public ConnectionDelegate Guard(ConnectionDelegate next) => async connection =>
     {

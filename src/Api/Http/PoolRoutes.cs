@@ -7,7 +7,7 @@ namespace OvirtSpm.Api.Http;
 /// <summary>How pool requests travel over HTTP: one table for the server, the client and authorization.</summary>
 static class PoolRoutes
 {
-    const int MostReading = 2;
+    const int MaxLargeReads = 2;
 
     /// <summary>
     /// Enough to move the largest disk over a slow network. An operator's grant to another pool must expire within this time, because it
@@ -88,7 +88,7 @@ static class PoolRoutes
     {
         // Limit the requests that read megabytes and compete with lease I/O. Other requests are not limited, because they may last as long
         // as a disk copy.
-        var reading = new SemaphoreSlim(MostReading);
+        var reading = new SemaphoreSlim(MaxLargeReads);
         var pool = app.MapGroup("/v1");
         foreach (var route in routes)
         {

@@ -19,7 +19,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>Limits the open transfers. Each needs a server process, and an upload also needs an extent and a slot.</summary>
-    const int MostOpen = 64;
+    const int MaxOpen = 64;
 
     readonly ConcurrentDictionary<string, Upload> uploads = [];
     readonly ConcurrentDictionary<string, Download> downloads = [];
@@ -114,9 +114,9 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         ConcurrentDictionary<string, T> open, string id, string kind, string volume, T mine, Task opened, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act)
         where T : class
     {
-        if (!open.ContainsKey(id) && uploads.Count + downloads.Count + departures.Count >= MostOpen)
+        if (!open.ContainsKey(id) && uploads.Count + downloads.Count + departures.Count >= MaxOpen)
         {
-            throw Refusal.Unavailable($"{MostOpen} disk transfers are in progress, which is the limit. Try again when one has completed; "
+            throw Refusal.Unavailable($"{MaxOpen} disk transfers are in progress, which is the limit. Try again when one has completed; "
                 + "'spm task list' shows them, and 'spm task cancel' stops one that is not needed.");
         }
         if (open.TryAdd(id, mine))

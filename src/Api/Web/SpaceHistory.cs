@@ -3,7 +3,7 @@ namespace OvirtSpm.Api.Web;
 /// <summary>The pool's free space over the last day, in memory, for the graph in the web UI.</summary>
 sealed class SpaceHistory(IWebSource pool, TimeProvider clock)
 {
-    const int MostSamples = 288;
+    const int MaxSamples = 288;
 
     static readonly TimeSpan Interval = TimeSpan.FromMinutes(5);
 
@@ -17,7 +17,7 @@ sealed class SpaceHistory(IWebSource pool, TimeProvider clock)
             await Task.Delay(Interval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!stop.IsCancellationRequested && await ReadAsync() is { } space)
             {
-                Samples = [.. Samples.TakeLast(MostSamples - 1), new(clock.GetUtcNow().ToUnixTimeMilliseconds(), space.FreeBytes)];
+                Samples = [.. Samples.TakeLast(MaxSamples - 1), new(clock.GetUtcNow().ToUnixTimeMilliseconds(), space.FreeBytes)];
             }
         }
     }

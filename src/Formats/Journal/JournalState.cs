@@ -18,8 +18,8 @@ public sealed class JournalState
     private readonly SortedDictionary<ulong, JournalRecord.Begun> _open = [];
     private readonly Dictionary<RequestId, JournalRecord.Answered> _answers = [];
     private readonly Queue<RequestId> _order = [];
-    private readonly Dictionary<(int Host, Guid Life), Client> _clients = [];
-    private readonly Queue<(int Host, Guid Life)> _clientOrder = [];
+    private readonly Dictionary<(int Host, Guid Instance), Client> _clients = [];
+    private readonly Queue<(int Host, Guid Instance)> _clientOrder = [];
 
     /// <summary>The highest operation number ever assigned.</summary>
     public ulong LastOperation { get; private set; }
@@ -66,7 +66,7 @@ public sealed class JournalState
     /// <summary>Returns a checkpoint: records that rebuild this state when applied to an empty one.</summary>
     public ImmutableArray<JournalRecord> ToRecords() =>
     [
-        .. _clientOrder.Where(client => _clients[client].ForgottenTo > 0).Select(client => new JournalRecord.Forgotten(client.Host, client.Life, _clients[client].ForgottenTo)),
+        .. _clientOrder.Where(client => _clients[client].ForgottenTo > 0).Select(client => new JournalRecord.Forgotten(client.Host, client.Instance, _clients[client].ForgottenTo)),
         .. _open.Values,
         .. Kept,
     ];
@@ -103,10 +103,10 @@ public sealed class JournalState
         }
     }
 
-    private void Drop((int Host, Guid Life) key, Client client)
+    private void Drop((int Host, Guid Instance) key, Client client)
     {
         var counter = client.Counters.Dequeue();
-        _answers.Remove(new RequestId(key.Host, key.Life, counter));
+        _answers.Remove(new RequestId(key.Host, key.Instance, counter));
         client.ForgottenTo = Math.Max(client.ForgottenTo, counter);
     }
 
@@ -117,7 +117,7 @@ public sealed class JournalState
         left.ForEach(_order.Enqueue);
     }
 
-    private Client ClientOf((int Host, Guid Life) key)
+    private Client ClientOf((int Host, Guid Instance) key)
     {
         if (_clients.TryGetValue(key, out var known))
         {

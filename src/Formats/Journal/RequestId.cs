@@ -10,7 +10,7 @@ namespace OvirtSpm.Formats.Journal;
 public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
 {
     /// <summary>The client that the counter belongs to.</summary>
-    public (int Host, Guid Life) Client => (Host, Instance);
+    public (int Host, Guid Instance) Client => (Host, Instance);
 
     /// <summary>The journal reserves host 65535 for operations without a request id.</summary>
     public bool IsValid => Host is >= 0 and < ushort.MaxValue && Instance != Guid.Empty && Counter > 0;

@@ -46,7 +46,7 @@ public static class Qcow2Union
     {
         var header = lower.Header;
         var (data, tables, done, lastTable) = (0L, 0L, 0L, -1L);
-        await using var there = Places(lower).GetAsyncEnumerator();
+        await using var there = InPlaceRanges(lower).GetAsyncEnumerator();
         var more = await there.MoveNextAsync();
         await foreach (var extent in Qcow2Map.ReadAsync(upper))
         {
@@ -80,7 +80,7 @@ public static class Qcow2Union
     }
 
     /// <summary>The ranges of virtual clusters that can be overwritten in place.</summary>
-    private static async IAsyncEnumerable<(long First, long End)> Places(Qcow2Image image)
+    private static async IAsyncEnumerable<(long First, long End)> InPlaceRanges(Qcow2Image image)
     {
         if (image.Header.Snapshots > 0)
         {

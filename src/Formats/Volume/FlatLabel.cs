@@ -33,7 +33,7 @@ public static class FlatLabel
     /// <summary>
     /// Updates a flat volume's slot to the sizes read from its image, if they are valid. A rollback can make the disk smaller.
     /// </summary>
-    public static VolumeSlot Following(this VolumeSlot slot, Qcow2Sizes? image) =>
+    public static VolumeSlot WithSizes(this VolumeSlot slot, Qcow2Sizes? image) =>
         image is { VirtualBytes: > 0 and <= DomainLimits.LargestDiskBytes }
             ? slot.AsFlat(image.SnapshotBytes) with { CapacityBytes = CowSizes.RoundCapacity(image.VirtualBytes, isFlat: true) } : slot;
 }

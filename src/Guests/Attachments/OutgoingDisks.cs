@@ -75,7 +75,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         if (claimed.Find(one => !one.HasEnded) is { } there
             && await disks.PhaseAsync(there) is MigrationPhase.None or MigrationPhase.Arrived)
         {
-            await TakeBackAsync(claimed);
+            await ReclaimAsync(claimed);
             throw StaysHere;
         }
     }
@@ -179,7 +179,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         }
         else if (isGivenUp)
         {
-            await (host.Find(yielded.Volume) is null ? disks.LoseAsync([yielded], "it was cut off") : TakeBackAsync([yielded]));
+            await (host.Find(yielded.Volume) is null ? disks.LoseAsync([yielded], "it was cut off") : ReclaimAsync([yielded]));
         }
         else if (writer is { } other && isWanted && !disks.IsFile)
         {
@@ -195,7 +195,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         }
     }
 
-    async Task TakeBackAsync(List<Attachment> yielded)
+    async Task ReclaimAsync(List<Attachment> yielded)
     {
         using var held = await list.LockAsync(yielded.Select(one => one.Disk));
         // Record this first, so that no further claim is granted, even after a restart of the node.

@@ -7,7 +7,7 @@ namespace OvirtSpm.Guests.Backups;
 /// <summary>The metric <c>spm_backup_age_seconds</c>. It is kept in a file, so that a restart does not clear an alert.</summary>
 sealed class BackupAges : IBackupAges
 {
-    const int MostLocations = 200;
+    const int MaxLocations = 200;
 
     readonly Lock gate = new();
     readonly string path, locations;
@@ -49,7 +49,7 @@ sealed class BackupAges : IBackupAges
         }
         lock (gate)
         {
-            return Write(locations, Locations.Prepend(location).DistinctBy(one => (one.Machine, one.Path)).Take(MostLocations).ToList());
+            return Write(locations, Locations.Prepend(location).DistinctBy(one => (one.Machine, one.Path)).Take(MaxLocations).ToList());
         }
     }
 

@@ -95,7 +95,7 @@ internal static class DeviceMapperMessage
             var next = BinaryPrimitives.ReadInt32LittleEndian(list[ListNextAt..]);
             var entry = next == 0 ? list : list[..next];
             var name = Text(entry[ListNameAt..]);
-            names.Add((name, UuidBehind(entry[Math.Min(entry.Length, Aligned(ListNameAt + name.Length + 1))..])));
+            names.Add((name, UuidAfterName(entry[Math.Min(entry.Length, Aligned(ListNameAt + name.Length + 1))..])));
             if (next == 0)
             {
                 break;
@@ -105,7 +105,7 @@ internal static class DeviceMapperMessage
         return names;
     }
 
-    private static string? UuidBehind(ReadOnlySpan<byte> entry)
+    private static string? UuidAfterName(ReadOnlySpan<byte> entry)
     {
         var flags = entry.Length < ListUuidAt ? 0 : BinaryPrimitives.ReadUInt32LittleEndian(entry[ListFlagsAt..]);
         return (flags & ListHasUuid) != 0 ? Text(entry[ListUuidAt..]) : (flags & ListHasNoUuid) != 0 ? "" : null;

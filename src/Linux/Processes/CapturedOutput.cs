@@ -24,7 +24,7 @@ sealed class CapturedOutput
     }
 
     /// <summary>Joins the first four lines into one, for a message.</summary>
-    public async Task<string> SentenceAsync(TimeProvider clock) =>
+    public async Task<string> SummaryAsync(TimeProvider clock) =>
         string.Join("; ", (await AllAsync(clock)).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Take(4)).TrimEnd('.');
 
     async Task ReadAsync(StreamReader output, int mostCharacters)

@@ -18,7 +18,7 @@ public sealed partial class VolumeGroupDraft
     private FreeSpace free;
     private long blockBytes;
     private ImmutableHashSet<LvmUuid>? ids;
-    private bool isLastOfOurs;
+    private bool omitsEpoch;
 
     /// <param name="isSeen">Restricts allocation to these physical volumes; null for all allocatable ones.</param>
     public VolumeGroupDraft(VolumeGroup from, Func<PhysicalVolume, bool>? isSeen = null)
@@ -280,7 +280,7 @@ public sealed partial class VolumeGroupDraft
     /// <summary>
     /// Omits the epoch tag and the tripwire key, as if ovirt-spm had never written the group. No commit may follow this one.
     /// </summary>
-    public void LeaveToOthers() => isLastOfOurs = true;
+    public void LeaveToOthers() => omitsEpoch = true;
 
     /// <summary>Builds the group with the draft's changes and the given commit's seqno and epoch.</summary>
     /// <exception cref="InvalidOperationException">The group must not be written, see <see cref="VolumeGroup.WriteRefusal"/>.</exception>
@@ -290,13 +290,13 @@ public sealed partial class VolumeGroupDraft
         {
             throw new InvalidOperationException(refusal);
         }
-        var stamped = isLastOfOurs ? [.. tags.Where(tag => !EpochTag.Is(tag))]
+        var stamped = omitsEpoch ? [.. tags.Where(tag => !EpochTag.Is(tag))]
             : tags.Contains(EpochTag.For(epoch)) && tags.Count(EpochTag.Is) == 1 ? tags
             : [.. tags.Where(tag => !EpochTag.Is(tag)), EpochTag.For(epoch)];
         var trailer = TrailerText.Format(when, description, host, From.Interior.Skeleton.ForeignTrailer.Span);
         var owned = SkeletonEdit.Own(From.Interior.Skeleton, GroupOwner.Of(From), owner);
         var grown = SkeletonEdit.Add(SkeletonEdit.Change(owned, From.PhysicalVolumes, pvs, leaving), pvs[From.PhysicalVolumes.Length..]);
-        var skeleton = SkeletonEdit.Stamp(grown, seqno, stamped == From.Tags ? null : stamped, isLastOfOurs ? null : epoch, trailer);
+        var skeleton = SkeletonEdit.Stamp(grown, seqno, stamped == From.Tags ? null : stamped, omitsEpoch ? null : epoch, trailer);
         var built = new VolumeGroup(
             From.Interior with { Skeleton = skeleton, ByName = byName, Free = free, BlockBytes = blockBytes, Ids = ids })
         {
@@ -310,8 +310,8 @@ public sealed partial class VolumeGroupDraft
             Tags = stamped,
             PhysicalVolumes = pvs,
             LogicalVolumes = changes.Count == 0 ? From.LogicalVolumes : VolumeList.Apply(From.LogicalVolumes, changes, firstNewOrdinal, nextOrdinal),
-            Epoch = isLastOfOurs ? null : epoch,
-            HasTripwire = !isLastOfOurs,
+            Epoch = omitsEpoch ? null : epoch,
+            HasTripwire = !omitsEpoch,
             WriteRefusal = null,
             Description = description,
             WriterHost = host,

@@ -35,7 +35,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
         while (!stop.IsCancellationRequested)
         {
             events = Channel.CreateUnbounded<GuestEvent>();
-            Task greeted = TalkAsync(_ => Task.FromResult(true), stop);
+            Task greeted = WithSessionAsync(_ => Task.FromResult(true), stop);
             await greeted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             Trouble = greeted.Exception?.InnerException?.Message ?? "";
             Changed?.Invoke();
@@ -49,14 +49,14 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop)
     {
-        var state = await TalkAsync(qemu => qemu.PollAsync(last, default).AsTask(), stop);
+        var state = await WithSessionAsync(qemu => qemu.PollAsync(last, default).AsTask(), stop);
         return state with { Nodes = state.Nodes.ToDictionary(node => node.Key, node => node.Value with { WriteThresholdBytes = null }) };
     }
 
     public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) =>
-        TalkAsync(qemu => qemu.RunStateAsync(default), stop);
+        WithSessionAsync(qemu => qemu.RunStateAsync(default), stop);
 
-    public Task<MigrationPhase> MigrationAsync(CancellationToken stop) => TalkAsync(qemu => qemu.MigrationAsync(default), stop);
+    public Task<MigrationPhase> MigrationAsync(CancellationToken stop) => WithSessionAsync(qemu => qemu.MigrationAsync(default), stop);
 
     /// <summary>
     /// Does nothing, because no connection would receive the event. The watch compares each polled offset with its own threshold.
@@ -76,19 +76,19 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
     }
 
     /// <summary>Runs the action only if the guest is still paused on an I/O error: its manager may have resumed or migrated it.</summary>
-    private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => TalkAsync(async qemu =>
+    private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => WithSessionAsync(async qemu =>
     {
         var isPaused = (await qemu.RunStateAsync(default)).RunStatus == "io-error";
         await (isPaused ? act(qemu) : Task.CompletedTask);
         return isPaused;
     }, stop);
 
-    private async Task<T> TalkAsync<T>(Func<IGuestSession, Task<T>> talk, CancellationToken stop)
+    private async Task<T> WithSessionAsync<T>(Func<IGuestSession, Task<T>> talk, CancellationToken stop)
     {
         await talking.WaitAsync(stop);
-        return await ToTheEndAsync().WaitAsync(stop);
+        return await RunToCompletionAsync().WaitAsync(stop);
 
-        async Task<T> ToTheEndAsync()
+        async Task<T> RunToCompletionAsync()
         {
             try
             {

@@ -32,7 +32,7 @@ sealed class RecentEvents
         {
             var chosen = asked.Choose(events);
             bool StartsInCache() => asked.After >= events.Peek().Number || asked.Since > events.Peek().Time;
-            bool FillsLimit() => asked.After is null && chosen.Count == (asked.Limit ?? EventsRequest.UsualLimit);
+            bool FillsLimit() => asked.After is null && chosen.Count == (asked.Limit ?? EventsRequest.DefaultLimit);
             return IsReady && (isWhole || StartsInCache() || FillsLimit()) ? chosen : null;
         }
     }

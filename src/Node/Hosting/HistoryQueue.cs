@@ -11,7 +11,7 @@ namespace OvirtSpm.Node.Hosting;
 sealed class HistoryQueue(
     HostIdentity self, Func<PoolFence?> fence, Func<LeaderRoute> leader, IEventNotices peers, Func<PoolFence, TermHistory> begin, TimeProvider clock) : IPoolHistory
 {
-    public const int Most = 10_000;
+    public const int MaxQueued = 10_000;
 
     /// <summary>A batch of the longest events must fit in a node's request limit of 64 KiB.</summary>
     const int BatchSize = 10;
@@ -74,7 +74,7 @@ sealed class HistoryQueue(
         int dropped;
         lock (guard)
         {
-            dropped = Math.Max(0, queue.Count + events.Count - Most);
+            dropped = Math.Max(0, queue.Count + events.Count - MaxQueued);
             foreach (var happened in events.SkipLast(dropped))
             {
                 queue.Enqueue(Cut(happened));

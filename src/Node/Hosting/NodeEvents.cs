@@ -6,15 +6,15 @@ sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvi
 {
     static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(5);
 
-    const int MostInNotice = 1000;
+    const int MaxPerNotice = 1000;
 
     readonly EventView lun = new(new EventArea(controlArea));
     readonly Lock guard = new();
     Task<IReadOnlyList<PoolEvent>> reading = Task.FromResult<IReadOnlyList<PoolEvent>>([]);
 
-    public EventNoticeReply Take(EventNotice notice) => notice.Events is { Count: <= MostInNotice } events
+    public EventNoticeReply Take(EventNotice notice) => notice.Events is { Count: <= MaxPerNotice } events
         ? new EventNoticeReply(queue?.Take(new EventNotice(events)) ?? false)
-        : throw Refusal.Invalid($"'events' must be a list of at most {MostInNotice} events.");
+        : throw Refusal.Invalid($"'events' must be a list of at most {MaxPerNotice} events.");
 
     public async Task<IReadOnlyList<PoolEvent>> AnswerAsync(EventsRequest asked)
     {

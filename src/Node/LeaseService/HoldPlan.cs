@@ -16,7 +16,7 @@ static class HoldPlan
 
     public static TimeSpan KillAt(TimeSpan ioTimeout) => ioTimeout;
 
-    public static TimeSpan EndOurselvesAt(TimeSpan ioTimeout) => ioTimeout / 2;
+    public static TimeSpan KillSelfAt(TimeSpan ioTimeout) => ioTimeout / 2;
 
     /// <summary>The longest time from SIGTERM to SIGKILL. It applies even if the lease recovers in between.</summary>
     public static TimeSpan Grace(TimeSpan ioTimeout) => TerminateAt(ioTimeout) - KillAt(ioTimeout);

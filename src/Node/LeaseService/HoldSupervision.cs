@@ -39,7 +39,7 @@ sealed class HoldSupervision(IHeldLease lease, IHeldCommand command, TimeProvide
             }
             if (lease.ExpiresAt is { Ticks: > 0 } expires)
             {
-                command.ArmKillTimer(expires - HoldPlan.EndOurselvesAt(lease.IoTimeout));
+                command.ArmKillTimer(expires - HoldPlan.KillSelfAt(lease.IoTimeout));
             }
             if (step == HoldStep.Terminate && !lost)
             {

@@ -30,7 +30,7 @@ sealed class LeaseDowning : IDowningProvider
         public Watcher(IMeshDirectory directory)
         {
             var cluster = Akka.Cluster.Cluster.Get(Context.System);
-            Receive<Look>(_ =>
+            Receive<Tick>(_ =>
             {
                 foreach (var member in cluster.State.Unreachable)
                 {
@@ -44,8 +44,8 @@ sealed class LeaseDowning : IDowningProvider
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Look), new Look(), Pace);
+        protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Tick), new Tick(), Pace);
 
-        sealed record Look;
+        sealed record Tick;
     }
 }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Mesh;
 sealed class MeshEndpoint : ReceiveActor
 {
     /// <summary>While the role moves, two hosts may briefly forward to each other.</summary>
-    const int MostHops = 3;
+    const int MaxHops = 3;
 
     readonly INodeService node;
     readonly Func<string, ActorSelection?> peerAt;
@@ -49,7 +49,7 @@ sealed class MeshEndpoint : ReceiveActor
     /// <returns>The reply to send from here; null if the request was forwarded.</returns>
     object? PassOn(string url, int hops, object next, IActorRef sender)
     {
-        if (hops >= MostHops || peerAt(url) is not { } leader)
+        if (hops >= MaxHops || peerAt(url) is not { } leader)
         {
             return new ElsewhereMessage();
         }

@@ -27,7 +27,7 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string adver
     readonly NetworkReports reports = new();
     readonly KeyChange rekeying = new(key, KeyPropagationPolls * recordsPace, clock);
     volatile NetworkView? view;
-    (HostGeneration? Spm, int Looks) searched;
+    (HostGeneration? Spm, int Polls) searched;
     TimeSpan? readAt;
     bool isPublished;
     bool isWarm;
@@ -151,9 +151,9 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string adver
         {
             searched = (spm, 0);
         }
-        if (spm is { } there && there != directory.Self && directory.Find(there) is null && searched.Looks < MaxSpmLookups)
+        if (spm is { } there && there != directory.Self && directory.Find(there) is null && searched.Polls < MaxSpmLookups)
         {
-            searched.Looks++;
+            searched.Polls++;
             return true;
         }
         var needsFreshReports = spm == directory.Self || view is { } seen && seen.Reached < seen.Others;

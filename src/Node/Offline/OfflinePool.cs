@@ -32,7 +32,7 @@ sealed class OfflinePool : IStoragePool
         var membership = spm.Membership;
         try
         {
-            await RefuseStrangersAsync(controlArea, membership, ports, wait, stop);
+            await RefuseForeignHostsAsync(controlArea, membership, ports, wait, stop);
             var term = await spm.LeadAsync<ITerm>(wait, async fence => await begin(fence, membership) switch
             {
                 TermStart.Begun begun => new Led<ITerm>.Done(begun.Term),
@@ -63,7 +63,7 @@ sealed class OfflinePool : IStoragePool
     }
 
     /// <summary>R23: fails if a host without an ovirt-spm record holds a host id, unless that generation ends during the wait.</summary>
-    static async Task RefuseStrangersAsync(
+    static async Task RefuseForeignHostsAsync(
         IControlArea domain, Membership membership, OfflinePorts ports, bool wait, CancellationToken stop)
     {
         var strange = await membership.ForeignHostsOnDiskAsync();

@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Offline;
 sealed class OfflineSpm : IAsyncDisposable
 {
     internal static readonly TimeSpan FenceMargin = TimeSpan.FromMilliseconds(200);
-    const int MostTries = 3;
+    const int MaxAttempts = 3;
 
     readonly IControlArea controlArea;
     readonly OfflinePorts ports;
@@ -39,7 +39,7 @@ sealed class OfflineSpm : IAsyncDisposable
     public async Task<T> LeadAsync<T>(bool wait, Func<PoolFence, Task<Led<T>>> act, CancellationToken stop)
     {
         var minimum = 0ul;
-        for (var tries = 0; tries < MostTries; tries++)
+        for (var tries = 0; tries < MaxAttempts; tries++)
         {
             var acquired = await AcquireAsync(new AcquireOptions(WaitForDeadOwner: wait, MinimumVersion: minimum), stop);
             if (acquired is not AcquireOutcome.Acquired { LeaseVersion: var version })

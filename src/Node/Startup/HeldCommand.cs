@@ -64,7 +64,7 @@ sealed partial class HeldCommand : IHeldCommand, IDisposable
         }
         // Arm the timer first. Otherwise, stopping this process right after the start would leave the command running indefinitely.
         var timer = new KillTimer();
-        timer.Arm(lease.ExpiresAt - HoldPlan.EndOurselvesAt(lease.IoTimeout));
+        timer.Arm(lease.ExpiresAt - HoldPlan.KillSelfAt(lease.IoTimeout));
         // Start the guard before taking the lock, so that it does not inherit the lock.
         var guard = StartGuard(mark);
         // The command needs its own process group, or signals to the group would also hit this process.

@@ -16,7 +16,7 @@ static class NodeLog
     /// <returns>The logger for messages to operators.</returns>
     public static ILogger Open(string? levels)
     {
-        var forJournal = JournalStream.ReadsErrors(Environment.GetEnvironmentVariable("JOURNAL_STREAM"));
+        var forJournal = JournalStream.IsStandardError(Environment.GetEnvironmentVariable("JOURNAL_STREAM"));
         // A last resort: the runtime raises this only when it collects the task.
         TaskScheduler.UnobservedTaskException += (_, lost) => Defects.Note(lost.Exception.GetBaseException(), "a background operation");
         return Open(levels, new NodeLogProvider(
@@ -35,7 +35,7 @@ static class NodeLog
     /// <summary>Writes machine-readable audit lines unchanged, except for the journal's priority prefix.</summary>
     public static Action<string> OpenAudit()
     {
-        var priority = JournalStream.ReadsErrors(Environment.GetEnvironmentVariable("JOURNAL_STREAM")) ? "<5>" : "";
+        var priority = JournalStream.IsStandardError(Environment.GetEnvironmentVariable("JOURNAL_STREAM")) ? "<5>" : "";
         return line => Console.Error.WriteLine(priority + line);
     }
 

@@ -10,7 +10,7 @@ sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
     static readonly TimeSpan Pace = TimeSpan.FromMinutes(1);
 
     /// <summary>Bounds the memory used for addresses. Further addresses are counted but not logged.</summary>
-    const int MostKnown = 100;
+    const int MaxAddresses = 100;
 
     readonly ConcurrentDictionary<string, long> loggedAt = [];
 
@@ -22,7 +22,7 @@ sealed class RefusedPeers(NodeMetrics metrics, TimeProvider clock, ILogger log)
         {
             loggedAt.TryRemove(expired);
         }
-        if (loggedAt.ContainsKey(at) || loggedAt.Count >= MostKnown)
+        if (loggedAt.ContainsKey(at) || loggedAt.Count >= MaxAddresses)
         {
             return;
         }

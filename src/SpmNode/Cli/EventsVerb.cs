@@ -19,7 +19,7 @@ static class EventsVerb
             Description = "only events since this time: 30m, 2h or 3d ago, or a timestamp such as 2026-01-31T08:00Z",
         };
         var kind = new Option<string?>("--kind") { Description = $"only events of this kind: {string.Join(", ", EventKind.All)}" };
-        var limit = new Option<int?>("--limit") { Description = $"show the last N events; {EventsRequest.UsualLimit} by default" };
+        var limit = new Option<int?>("--limit") { Description = $"show the last N events; {EventsRequest.DefaultLimit} by default" };
         var follow = new Option<bool>("--follow")
         {
             Description = "keep printing new events until interrupted; with --json, one line per event",
@@ -37,10 +37,10 @@ static class EventsVerb
             if (!parsed.GetValue(follow))
             {
                 Print(events, parsed.GetValue(json));
-                if (asked.Limit is null && events.Count >= EventsRequest.UsualLimit)
+                if (asked.Limit is null && events.Count >= EventsRequest.DefaultLimit)
                 {
                     await Console.Error.WriteLineAsync(
-                        $"spm: these are the newest {events.Count} events; --limit shows up to {EventsRequest.MostLimit}.");
+                        $"spm: these are the newest {events.Count} events; --limit shows up to {EventsRequest.MaxLimit}.");
                 }
                 return;
             }
@@ -52,7 +52,7 @@ static class EventsVerb
     static async Task FollowAsync(IStoragePool pool, EventsRequest asked, IReadOnlyList<PoolEvent> events, bool json, CancellationToken stop)
     {
         // If none of the events has a sequence number yet, follow from the highest number in the log. With no events at all, follow from 0.
-        var last = events.Count > 0 && events.All(one => one.Number is null) ? (await pool.AskAsync(new EventsRequest(Limit: EventsRequest.MostLimit), stop: stop)).Max(one => one.Number) ?? 0 : 0;
+        var last = events.Count > 0 && events.All(one => one.Number is null) ? (await pool.AskAsync(new EventsRequest(Limit: EventsRequest.MaxLimit), stop: stop)).Max(one => one.Number) ?? 0 : 0;
         string? problem = null;
         while (true)
         {

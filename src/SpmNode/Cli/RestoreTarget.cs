@@ -11,7 +11,7 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
     /// <summary>
     /// Longer than for other commands: if a domain does not reply in time, the restored disk cannot keep its original UUIDs.
     /// </summary>
-    static readonly TimeSpan LeastTimeout = TimeSpan.FromSeconds(15);
+    static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(15);
 
     public bool IsLocal => LocalDomain.Is(Domain.Kind);
 
@@ -29,7 +29,7 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
         bool IsChosen(DomainNode domain) => chosen is not null && (domain.Url == chosen.Url
             || domain.Local?.Options is { } options && (options.Uuid == chosen.Domain.Domain || options.Lun == chosen.Domain.Lun));
         return DomainQuery.AskAsync(attached.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(null, domain.Url, wait: false),
-            DomainQuery.Timeout > LeastTimeout ? DomainQuery.Timeout : LeastTimeout);
+            DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout);
     }
 
     public async Task<T> AskAsync<T>(IPoolRequest<T> request)

@@ -170,7 +170,7 @@ static class VolumeVerbs
             }, description, legality, next, reset, generation);
     }
 
-    const int MostAtOnce = 1000;
+    const int MaxCount = 1000;
 
     static readonly Option<bool> whole = new("--preallocate")
     {
@@ -229,9 +229,9 @@ static class VolumeVerbs
             {
                 throw Refusal.Invalid("specify --size, or take the size from --parent, --from or --adopt.");
             }
-            if (parsed.GetValue(count) is { } many && (many is < 1 or > MostAtOnce || parsed.GetValue(uuid) is not null || file is not null))
+            if (parsed.GetValue(count) is { } many && (many is < 1 or > MaxCount || parsed.GetValue(uuid) is not null || file is not null))
             {
-                throw Refusal.Invalid(many is < 1 or > MostAtOnce ? $"--count {many}: 1 to {MostAtOnce} volumes can be created at once."
+                throw Refusal.Invalid(many is < 1 or > MaxCount ? $"--count {many}: 1 to {MaxCount} volumes can be created at once."
                     : "--count creates several volumes: omit --uuid and --adopt.");
             }
             return Numbered(new CreateVolumeRequest(

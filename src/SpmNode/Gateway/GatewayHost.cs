@@ -62,7 +62,7 @@ static class GatewayHost
         var app = builder.Build();
         app.Use(new Audit(audit, history: null, TimeProvider.System).WatchAsync);
         app.Use(ApiErrors.HandleAsync);
-        app.Use(new WebPages([options.Name!, new Uri(url).Host, .. ThisHost.Names()]).CheckAsync);
+        app.Use(new CrossSiteGuard([options.Name!, new Uri(url).Host, .. ThisHost.Names()]).CheckAsync);
         app.UseRouting();
         app.Use(access.CheckAsync);
         GatewayRoutes.Map(app, nodes, tokens);

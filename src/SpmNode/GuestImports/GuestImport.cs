@@ -71,7 +71,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             {
                 continue;
             }
-            if (LocalDisk.WhyItStays(disk) is { } why)
+            if (LocalDisk.WhyNotImportable(disk) is { } why)
             {
                 Notes.Add($"{disk.Target} ({top.Path}) was not imported: {why}");
                 continue;

@@ -19,7 +19,7 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
             && new FileInfo(layer.Path) is { Exists: false } or { LinkTarget: not null });
 
     /// <returns>Why the disk cannot be imported, or null if it can.</returns>
-    public static string? WhyItStays(DomainDisk disk) =>
+    public static string? WhyNotImportable(DomainDisk disk) =>
         disk.ReadOnly ? "it is read-only"
         : disk.Layers.Any(IsInPool) ? "it is an external snapshot on a disk of the pool; merge it with 'virsh blockcommit'"
         : (string?)disk.Element.Attribute("device") != "disk" ? "it is a floppy or a LUN that is passed through"
@@ -75,7 +75,7 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
         stop.ThrowIfCancellationRequested();
         if (tool.ExitCode != 0)
         {
-            throw Refusal.Unavailable($"{Target} ({Path}) was not copied: {await errors.SentenceAsync(TimeProvider.System)}.");
+            throw Refusal.Unavailable($"{Target} ({Path}) was not copied: {await errors.SummaryAsync(TimeProvider.System)}.");
         }
     }
 

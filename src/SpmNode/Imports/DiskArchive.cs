@@ -11,7 +11,7 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <param name="wanted">The number or name of a file in the archive; null to find the disk automatically.</param>
 sealed partial class DiskArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
 {
-    const int MostEntries = 10_000, MostShown = 20, TarMagicOffset = 257;
+    const int MaxEntries = 10_000, MaxShown = 20, TarMagicOffset = 257;
 
     static ReadOnlySpan<byte> ZipMagic => [0x50, 0x4b, 3, 4];
 
@@ -80,18 +80,18 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
 
     string Choose(IEnumerable<(string Name, long Bytes)> entries)
     {
-        var files = entries.Where(file => Path.GetFileName(file.Name) is not ("" or ['.', '_', ..])).Take(MostEntries).ToList();
+        var files = entries.Where(file => Path.GetFileName(file.Name) is not ("" or ['.', '_', ..])).Take(MaxEntries).ToList();
         if (wanted is null && files.Exists(file => file.Name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase)))
         {
             throw Refusal.Invalid($"{name} contains an OVF descriptor. Import an OVA, or the extracted .ovf file, with --format ova.");
         }
         var matching = files.Where((file, at) => wanted is null ? files.Count == 1 || !Companion().IsMatch(file.Name)
             : wanted == file.Name || wanted == Path.GetFileName(file.Name) || wanted == $"{at + 1}").ToList();
-        if (matching is not [var (only, _)] || files.Count == MostEntries)
+        if (matching is not [var (only, _)] || files.Count == MaxEntries)
         {
-            var shown = files.Take(MostShown).Select((file, at) => $"{at + 1} ({file.Name}, {SizeText.Format(file.Bytes)})");
-            throw Refusal.Invalid(files.Count is 0 or MostEntries ? $"{name} is not the archive of a disk: it has no files, or thousands."
-                : $"{name} has these files: {string.Join(", ", shown)}{(files.Count > MostShown ? ", …" : "")}. Select one with --disk.");
+            var shown = files.Take(MaxShown).Select((file, at) => $"{at + 1} ({file.Name}, {SizeText.Format(file.Bytes)})");
+            throw Refusal.Invalid(files.Count is 0 or MaxEntries ? $"{name} is not the archive of a disk: it has no files, or thousands."
+                : $"{name} has these files: {string.Join(", ", shown)}{(files.Count > MaxShown ? ", …" : "")}. Select one with --disk.");
         }
         return files.Count(file => file.Name == only) == 1 ? only
             : throw Refusal.Invalid($"{name} has several versions of '{only}'. Extract the right one, and import it.");

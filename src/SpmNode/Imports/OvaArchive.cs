@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <param name="wanted">The number or file name of a disk; null if there is only one.</param>
 sealed class OvaArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
 {
-    const int MostEntries = 10_000;
+    const int MaxEntries = 10_000;
 
     readonly Dictionary<string, Stream> members = [];
     readonly List<Stream> opened = [];
@@ -55,7 +55,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
     {
         try
         {
-            while (members.Count < MostEntries && await tar.GetNextEntryAsync(copyData: false, stop) is { } entry)
+            while (members.Count < MaxEntries && await tar.GetNextEntryAsync(copyData: false, stop) is { } entry)
             {
                 // Reject sparse members: TarReader would return the sparse map and the packed extents as the content.
                 if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(key => key.Contains(".sparse.", StringComparison.Ordinal)))

@@ -13,7 +13,7 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <param name="isVerified">The caller compares a checksum, so a redirect may lead from https to http.</param>
 sealed partial class WebDownload(Uri address, bool isVerified = false) : ForwardStream
 {
-    const int MostRedirects = 50;
+    const int MaxRedirects = 50;
 
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
@@ -114,7 +114,7 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
     async Task<(HttpResponseMessage Response, Uri From)> FollowRedirectsAsync(CancellationToken stop)
     {
         var target = address;
-        for (var count = 0; count < MostRedirects; count++)
+        for (var count = 0; count < MaxRedirects; count++)
         {
             using var request = RequestFor(target);
             var reply = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);

@@ -60,7 +60,7 @@ sealed record SetupPlan(
     {
         HostSettings.RefuseSecond(choice.Config);
         using var domain = await StorageKinds.Shared(choice.Lun!, choice.SectorSize).OpenControlAreaAsync(readOnly: true);
-        var hosts = await LivingAsync(domain);
+        var hosts = await JoinedNodesAsync(domain);
         var name = choice.Name ?? Environment.MachineName;
         var machine = MachineId.ReadOrRandom();
         // Compare the address too, because a cloned machine has its original's machine id.
@@ -140,7 +140,7 @@ sealed record SetupPlan(
     }
 
     /// <summary>Returns the records of the nodes that hold a host id. This includes killed nodes, whose host ids are still held.</summary>
-    public static async Task<IReadOnlyList<HostRecord>> LivingAsync(IControlArea domain)
+    public static async Task<IReadOnlyList<HostRecord>> JoinedNodesAsync(IControlArea domain)
     {
         var records = await new HostRecordStore(domain).ReadAllAsync();
         return [.. (await HostWatch.HeldAsync(domain)).Where(holder => holder.IsReadable)

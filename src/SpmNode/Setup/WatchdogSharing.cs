@@ -16,7 +16,7 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
     const string Wdmd = "wdmd";
 
     /// <summary>wdmd 3.8 tests its clients every 10 s and resets after 60 s; see <c>WdmdWatchdog</c>.</summary>
-    const int LeastIoSeconds = 3, LeastWatchdogSeconds = 60;
+    const int MinIoSeconds = 3, MinWatchdogSeconds = 60;
 
     /// <param name="attached">The host's domains, each with its description if that could be read.</param>
     public static WatchdogSharing Plan(
@@ -39,12 +39,12 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
         {
             return new(wanted ?? used!, wanted ?? $"{used}, shared with '{owner!.Name}'");
         }
-        if (Math.Min(ioSeconds, reply?.IoTimeoutSeconds ?? 0) < LeastIoSeconds
-            || Math.Min(watchdogSeconds, reply?.WatchdogTimeoutSeconds ?? 0) < LeastWatchdogSeconds)
+        if (Math.Min(ioSeconds, reply?.IoTimeoutSeconds ?? 0) < MinIoSeconds
+            || Math.Min(watchdogSeconds, reply?.WatchdogTimeoutSeconds ?? 0) < MinWatchdogSeconds)
         {
             throw Refusal.Conflict($"the node of '{owner!.Name}' uses {used}. To share it through wdmd, that node must be running, and "
-                + $"both domains need an I/O timeout of at least {LeastIoSeconds} s and a watchdog timeout of at least "
-                + $"{LeastWatchdogSeconds} s. Change them with 'spm domain set', or specify another --watchdog.");
+                + $"both domains need an I/O timeout of at least {MinIoSeconds} s and a watchdog timeout of at least "
+                + $"{MinWatchdogSeconds} s. Change them with 'spm domain set', or specify another --watchdog.");
         }
         return ProcessRunner.Find(Wdmd, "/usr/sbin", "/sbin") is not null
             ? new(Wdmd, $"wdmd takes {used} over from the node of '{owner!.Name}', and shares it", owner)

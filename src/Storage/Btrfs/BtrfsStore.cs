@@ -12,7 +12,7 @@ namespace OvirtSpm.Storage.Btrfs;
 sealed class BtrfsStore : ILocalStore
 {
     /// <summary>Metadata is assumed unable to grow with less unallocated space than this, or than a fifth of a small disk.</summary>
-    const long LeastUnassigned = 1L << 30;
+    const long MinUnallocatedBytes = 1L << 30;
 
     readonly BtrfsPlaces places;
     readonly StoreLock? owner;
@@ -199,7 +199,7 @@ sealed class BtrfsStore : ILocalStore
         var used = spaces.Sum(space => space.IsReserve ? space.TotalBytes : space.IsMetadata ? space.UsedBytes : 0);
         var isMetadataNearlyFull = used * 100 >= total * 80;
         bool LacksUnallocatedSpace() =>
-            drive.TotalSize - spaces.Sum(space => space.RawBytes) < Math.Min(LeastUnassigned, drive.TotalSize / 5);
+            drive.TotalSize - spaces.Sum(space => space.RawBytes) < Math.Min(MinUnallocatedBytes, drive.TotalSize / 5);
         string[] warnings = isMetadataNearlyFull && LacksUnallocatedSpace()
             ? [$"{places.Root} has used {SizeText.Format(used)} of {SizeText.Format(total)} for metadata and cannot allocate more, "
                 + $"although {SizeText.Format(drive.AvailableFreeSpace)} is free for data: run 'btrfs balance start -dusage=20 "

@@ -24,7 +24,7 @@ sealed partial class FileActivator
         }
     });
 
-    public Task TurnAsync(Guid volume, LayerUse use) => ExclusivelyAsync(async () =>
+    public Task SetUseAsync(Guid volume, LayerUse use) => ExclusivelyAsync(async () =>
     {
         var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         var onlyReads = use is LayerUse.Below or LayerUse.Yielded;

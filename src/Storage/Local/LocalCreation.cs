@@ -5,7 +5,7 @@ namespace OvirtSpm.Storage.Local;
 /// <summary>Creates volumes: empty, from a template or another volume, or from an imported image.</summary>
 /// <param name="find">Resolves a volume reference, such as an alias or a UUID.</param>
 sealed class LocalCreation(
-    ILocalStore store, LocalSpace space, LocalContents contents, TemplateShelf shelf, VolumeLocks locks, TimeProvider clock,
+    ILocalStore store, LocalSpace space, LocalContents contents, TemplateRegistry shelf, VolumeLocks locks, TimeProvider clock,
     Func<string, Task<StoredVolume>> find, Action<string> note)
 {
     /// <param name="check">Rejects an alias or description that cannot be stored.</param>

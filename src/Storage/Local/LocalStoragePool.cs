@@ -27,7 +27,7 @@ sealed class LocalStoragePool : IWorkingPool
     readonly LocalSpace space;
     readonly LocalContents contents;
     readonly LocalCreation creation;
-    readonly TemplateShelf shelf;
+    readonly TemplateRegistry shelf;
     readonly RequestHandlers handlers;
 
     public LocalStoragePool(ILocalStore store, LocalPorts ports)
@@ -35,7 +35,7 @@ sealed class LocalStoragePool : IWorkingPool
         (this.store, this.ports) = (store, ports);
         space = new LocalSpace(store);
         contents = new LocalContents(store, ports);
-        shelf = new TemplateShelf(store, ports.Templates, space, ports.Clock);
+        shelf = new TemplateRegistry(store, ports.Templates, space, ports.Clock);
         creation = new LocalCreation(store, space, contents, shelf, locks, ports.Clock, FindNewestAsync, ports.Note);
         handlers = LocalReader.HandlersOf(store, ports.Host, ports.Templates)
             .On((GarbageRequest asked) => CollectAsync(asked.Collect))

@@ -6,7 +6,7 @@ sealed record NewThinPool(string Name, long SizeBytes, long MetadataBytes, long 
 {
     const int Tenth = 10;
 
-    const long LeastChunkBytes = 64 << 10, LeastMetadataBytes = 16 << 20, MostMetadataBytes = 1 << 30;
+    const long MinChunkBytes = 64 << 10, MinMetadataBytes = 16 << 20, MaxMetadataBytes = 1 << 30;
 
     /// <summary>
     /// The largest pool that gets the smallest chunk size. Larger pools need larger chunks to stay within the kernel's metadata limit.
@@ -14,25 +14,25 @@ sealed record NewThinPool(string Name, long SizeBytes, long MetadataBytes, long 
     const long LargestBytes = 8L << 40;
 
     /// <summary>The metadata bytes needed per allocated chunk.</summary>
-    const int BytesOfChunk = 64;
+    const int MetadataBytesPerChunk = 64;
 
     /// <param name="mostBytes">The maximum size of the pool; a multiple of the extent size.</param>
     public static NewThinPool In(VolumeGroup group, long mostBytes)
     {
-        var chunk = LeastChunkBytes;
-        while (mostBytes / chunk > LargestBytes / LeastChunkBytes)
+        var chunk = MinChunkBytes;
+        while (mostBytes / chunk > LargestBytes / MinChunkBytes)
         {
             chunk *= 2;
         }
         // Start with a quarter of a full pool's metadata. It can grow, but a pool that runs out of it needs a repair.
-        var metadata = Math.Clamp(MetadataOf(mostBytes, chunk) / 4, LeastMetadataBytes, MostMetadataBytes);
+        var metadata = Math.Clamp(MetadataOf(mostBytes, chunk) / 4, MinMetadataBytes, MaxMetadataBytes);
         return new NewThinPool(ThinNames.Free(group.Name, "spm-pool", name => group.Find(name) is not null), Whole(mostBytes / Tenth), Whole(metadata), chunk);
 
         long Whole(long bytes) => Math.Max(1, (bytes + group.ExtentSizeBytes - 1) / group.ExtentSizeBytes) * group.ExtentSizeBytes;
     }
 
     /// <summary>The metadata size that a full pool needs.</summary>
-    public static long MetadataOf(long sizeBytes, long chunkBytes) => sizeBytes / chunkBytes * BytesOfChunk;
+    public static long MetadataOf(long sizeBytes, long chunkBytes) => sizeBytes / chunkBytes * MetadataBytesPerChunk;
 
     public IEnumerable<string> Arguments(string group, IEnumerable<string> tags) =>
     [

@@ -116,7 +116,7 @@ static class ThinDomain
         }
         await RefuseUsedAsync(store, "removed");
         var group = await store.ReadGroupAsync();
-        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} was not changed");
+        await PreallocatedVolumes.RefuseOthersSnapshotsAsync(group, group.All, $"vg:{name} was not changed");
         var pool = $"{name}/{group.Pool.Name}";
         // Keep the pool if it contains foreign volumes, which would be removed with it.
         var inside = await Lvm.ReportAsync("lvs", "lv_name", "-S", $"pool_lv={group.Pool.Name}", name);

@@ -14,7 +14,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
     const int MetadataPercent = 75;
 
     /// <summary>Just below the kernel's limit for the size of a pool's metadata.</summary>
-    const long MostMetadataBytes = 15L << 30;
+    const long MaxMetadataBytes = 15L << 30;
 
     readonly SemaphoreSlim gate = new(1);
     (long UsedBytes, long At) seen;
@@ -104,7 +104,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
             }
             Measure(state);
             var (pool, extent) = ($"{group.Group.Name}/{group.Pool.Name}", group.Group.ExtentSizeBytes);
-            if (IsLow(state) && group.FreeBytes >= extent && state.MetadataBytes < MostMetadataBytes)
+            if (IsLow(state) && group.FreeBytes >= extent && state.MetadataBytes < MaxMetadataBytes)
             {
                 var more = Math.Clamp(state.MetadataBytes / extent * extent, extent, Math.Max(extent, group.FreeBytes / 2 / extent * extent));
                 await lvm.RunAsync($"cannot extend the metadata of pool {pool}", "lvextend", "--poolmetadatasize", $"+{more}b", pool);

@@ -18,7 +18,7 @@ class ThinStore : ILocalStore
     readonly DeviceMapper? kernel = DeviceMapper.TryOpen();
     readonly ThinUses uses;
     readonly KeptVolumes kept;
-    readonly ThinMaking making;
+    readonly ThinCreation making;
     readonly LinkedVolumes linked;
     ThinGroup last;
 
@@ -26,7 +26,7 @@ class ThinStore : ILocalStore
     {
         (this.reader, this.owner, this.kept, last) = (reader, owner, kept, group);
         uses = new ThinUses(group.Domain);
-        making = new ThinMaking(this);
+        making = new ThinCreation(this);
         linked = new LinkedVolumes(this, templates);
         Pool = new ThinPool(ReadGroupAsync, Lvm, kernel);
     }
@@ -177,7 +177,7 @@ class ThinStore : ILocalStore
         }
         else
         {
-            await new WholeVolumes(this).ExtendAsync(there, RoundSize(sizeBytes), what);
+            await new PreallocatedVolumes(this).ExtendAsync(there, RoundSize(sizeBytes), what);
         }
         kept.Keep(volume.Notes with { SizeBytes = sizeBytes });
     }
@@ -186,7 +186,7 @@ class ThinStore : ILocalStore
     {
         var group = await ReadGroupAsync();
         var what = $"volume {LocalDescription.Called(volume.Notes)} was not deleted";
-        await WholeVolumes.RefuseOthersSnapshotsAsync(group, group.All.Where(one => one.Notes.Uuid == volume.Uuid), what);
+        await PreallocatedVolumes.RefuseOthersSnapshotsAsync(group, group.All.Where(one => one.Notes.Uuid == volume.Uuid), what);
         // Remove the pool's tags first; otherwise, after a crash, a deleted template would reappear as unfetched.
         await RetagAsync(group, group.Pool.Name, ThinTags.KnownOf(group.Pool.Tags, volume.Uuid), [], what);
         var names = group.All.Where(one => one.IsFinished && one.Notes.Uuid == volume.Uuid).Select(NameOf).ToList();

@@ -3,7 +3,7 @@ namespace OvirtSpm.Tools.Bench;
 /// <summary>Creates pools for benchmarks: a sparse file with no watchdog and, by default, T = 1 s.</summary>
 static class BenchDomain
 {
-    public static readonly string[] UsualTimeout = ["--io-timeout", "10"];
+    public static readonly string[] DefaultTimeout = ["--io-timeout", "10"];
 
     /// <returns>The path of the file.</returns>
     /// <exception cref="Refusal">The command failed; the message includes its output.</exception>

@@ -15,7 +15,7 @@ static class BusyNodeBench
         using var children = new ChildProcesses(run);
         var fio = new Fio(children, DiskBytes);
         await fio.RequireAsync(stop);
-        using var node = await BenchDomain.LeadAsync(run, children, (12L << 30) + (guests * DiskBytes), BenchDomain.UsualTimeout, stop);
+        using var node = await BenchDomain.LeadAsync(run, children, (12L << 30) + (guests * DiskBytes), BenchDomain.DefaultTimeout, stop);
         List<(string[] Disk, DiskLoad Load)> writers = [];
         while (writers.Count < guests)
         {

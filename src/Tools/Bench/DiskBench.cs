@@ -21,7 +21,7 @@ static class DiskBench
         var fio = new Fio(children, DiskBytes);
         await fio.RequireAsync(stop);
         progress("a node is joining a pool with the default timeouts");
-        using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, BenchDomain.UsualTimeout, stop);
+        using var node = await BenchDomain.LeadAsync(run, children, 12L << 30, BenchDomain.DefaultTimeout, stop);
         var (file, socket) = (run.At("disk"), await BenchDomain.ServeRawAsync(node, DiskBytes, stop));
         progress($"the node serves NBD with {(await node.Api.StatusAsync().WaitAsync(stop)).DataPath?.Nbd}; filling the disks");
         var (bare, ours) = (new Server("bare file", Fio.OnFile(file), null), new Server("spm", Fio.OverNbd(socket), node.Process));

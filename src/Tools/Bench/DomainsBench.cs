@@ -85,7 +85,7 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
     /// <summary>Creates the raw volumes in a single commit and without leases; creating them one by one would take 15 minutes.</summary>
     async Task<string> CreateAsync(string name, int volumes)
     {
-        var path = await BenchDomain.CreateAsync(run, children, $"{name}.lun", 400L << 30, BenchDomain.UsualTimeout, stop);
+        var path = await BenchDomain.CreateAsync(run, children, $"{name}.lun", 400L << 30, BenchDomain.DefaultTimeout, stop);
         using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(path, readOnly: false));
         var (draft, slots, now) = (new VolumeGroupDraft(domain.Group), new SlotStore(domain.Slots, domain.Uuid), DateTimeOffset.UtcNow);
         for (var slot = 1; slot <= volumes; slot++)

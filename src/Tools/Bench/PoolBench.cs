@@ -67,7 +67,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     /// </summary>
     async Task HostsAsync(int count)
     {
-        var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.UsualTimeout, stop);
+        var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.DefaultTimeout, stop);
         using var node = await BenchDomain.LeadAsync(run, children, lun, null, stop);
         await TimeAsync("1 host", "spm --help", () => SpmAsync("--help"));
         await IdleAsync("1 host", node);

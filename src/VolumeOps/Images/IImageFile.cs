@@ -10,7 +10,7 @@ public interface IImageFile : IImageArea, IDisposable
 
     /// <summary>Locks the file so that QEMU and its tools cannot open it for writing.</summary>
     /// <returns>False if one of them already has it open for writing.</returns>
-    bool TryKeepWritersAway() => true;
+    bool TryLockOutWriters() => true;
 
     /// <summary>Whether the image was modified since it was opened; false if that cannot be detected.</summary>
     bool HasChanged => false;

@@ -15,7 +15,7 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
         while (work.Chain(work.Find(volume.Name)) is { Count: > 1 } chain)
         {
             var isLast = chain.Count == 2;
-            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null, new OneOf(progress, whole.Count - chain.Count, whole.Count - 1), stop);
+            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null, new StepProgress(progress, whole.Count - chain.Count, whole.Count - 1), stop);
             if (isLast)
             {
                 return below;
@@ -46,7 +46,7 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
     }
 
     /// <summary>Scales the progress of one merge to its share of the collapse.</summary>
-    sealed class OneOf(IProgress<double> whole, int done, int merges) : IProgress<double>
+    sealed class StepProgress(IProgress<double> whole, int done, int merges) : IProgress<double>
     {
         public void Report(double value) => whole.Report((done + value) / merges);
     }

@@ -37,7 +37,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
             using var locked = work.Locks.Take([volume.Uuid]);
             if (await FlatSizesAsync(await FollowAsync(work.Find(volume.Name))) is { } sizes)
             {
-                await work.WriteSlotAsync(volume, slot => slot.Following(sizes));
+                await work.WriteSlotAsync(volume, slot => slot.WithSizes(sizes));
             }
         }
         finally
@@ -67,7 +67,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
 
     /// <returns>Null unless the volume is flat and its record is outdated.</returns>
     async Task<Qcow2Sizes?> FlatSizesAsync(VolumeInfo volume) => Settled(volume) is { } slot && slot.IsFlatCow()
-        && await imager.SizesAsync(work.Layer(volume)) is var sizes && slot.Following(sizes) != slot ? sizes : null;
+        && await imager.SizesAsync(work.Layer(volume)) is var sizes && slot.WithSizes(sizes) != slot ? sizes : null;
 
     /// <remarks>Marked volumes and open operations are skipped, because they update the header and the slot in their own order.</remarks>
     VolumeSlot? Settled(VolumeInfo volume) => volume is { IsUsable: true, Mark: null } && !work.IsInUse(volume) ? volume.Slot : null;

@@ -18,7 +18,7 @@ sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long 
 
     /// <summary>Opens an image for copying, and locks out QEMU writers, which would make the copy inconsistent.</summary>
     /// <exception cref="Refusal">A running guest or a QEMU tool has the image open for writing.</exception>
-    public static async Task<ImageSource> OpenLockedAsync(string name, DiskFormat format, IImageFile file) => file.TryKeepWritersAway()
+    public static async Task<ImageSource> OpenLockedAsync(string name, DiskFormat format, IImageFile file) => file.TryLockOutWriters()
         ? await OpenAsync(name, format, file)
         : throw Refusal.Conflict(
             $"{name} cannot be imported: a running guest or another QEMU program has it open for writing, so the copy would miss later " +

@@ -167,7 +167,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
         Changes.AskAsync(
             request.Request, OperationKind.Create,
-            async id => Introduce(await aliases.CreateAsync(
+            async id => DescribeWithDuplicates(await aliases.CreateAsync(
                 request, uuid => Task.FromResult(Find(uuid) is { Tags.Initializing: false }),
                 alias => Task.FromResult(Called(alias).Select(volume => volume.Uuid)),
                 async () =>
@@ -194,12 +194,12 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         {
             var changed = await (change is VolumeChange.Rename or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
                 .RunAsync(() => parts.Images.ChangeAsync(change, id, CancellationToken.None, progress));
-            return change is VolumeChange.Rename ? Introduce(changed) : Describe(changed);
+            return change is VolumeChange.Rename ? DescribeWithDuplicates(changed) : Describe(changed);
         }
     }
 
     /// <summary>Describes a volume that has just been given an alias, and lists the other volumes with the same alias.</summary>
-    VolumeReply Introduce(VolumeInfo volume)
+    VolumeReply DescribeWithDuplicates(VolumeInfo volume)
     {
         var namesakes = (volume.Alias is { } alias ? Called(alias) : []).Where(other => other.Uuid != volume.Uuid).ToList();
         return Describe(volume) with { Namesakes = namesakes.Count == 0 ? null : namesakes.ConvertAll(other => other.Name) };

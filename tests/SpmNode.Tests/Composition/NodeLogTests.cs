@@ -35,12 +35,12 @@ public class NodeLogTests
     [InlineData(null)]
     [InlineData("")]
     [InlineData("1:2")]
-    public void The_journal_reads_only_the_stream_that_the_variable_names(string? variable) => Assert.False(JournalStream.ReadsErrors(variable));
+    public void The_journal_reads_only_the_stream_that_the_variable_names(string? variable) => Assert.False(JournalStream.IsStandardError(variable));
 
     [Fact]
     public void The_stream_is_named_by_its_device_and_inode()
     {
         var own = Tool.Run("stat", "-L", "-c", "%d:%i", $"/proc/{Environment.ProcessId}/fd/2").Trim();
-        Assert.True(JournalStream.ReadsErrors(own), own);
+        Assert.True(JournalStream.IsStandardError(own), own);
     }
 }

@@ -67,12 +67,12 @@ public sealed class HistoryQueueTests : IEventNotices
         var queue = Queue(await EventPool.CreateAsync());
         var hanging = new TaskCompletionSource<bool?>();
         (leader, answer) = (There, () => hanging.Task);
-        for (var i = 0; i < HistoryQueue.Most + 7; i++)
+        for (var i = 0; i < HistoryQueue.MaxQueued + 7; i++)
         {
             queue.Note(PoolEvent.Of(EventKind.Paused, $"{i}"));
         }
 
-        Assert.Equal((HistoryQueue.Most, 7), (queue.Waiting.Count, dropped));
+        Assert.Equal((HistoryQueue.MaxQueued, 7), (queue.Waiting.Count, dropped));
         hanging.SetResult(true);
         await AsyncWait.UntilAsync(() => queue.Waiting.Count == 0);
     }

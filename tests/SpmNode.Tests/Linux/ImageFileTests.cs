@@ -21,7 +21,7 @@ public sealed class ImageFileTests : IDisposable
         using var theirs = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         Assert.Equal(0, Lock(theirs, use, Libc.F_RDLCK));
         using var ours = ImageFile.Open(path);
-        Assert.Equal(free, ours.TryKeepWritersAway());
+        Assert.Equal(free, ours.TryLockOutWriters());
     }
 
     /// It tries a write lock on 201 before it begins to write.
@@ -31,7 +31,7 @@ public sealed class ImageFileTests : IDisposable
         using var theirs = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         using (var ours = ImageFile.Open(path))
         {
-            Assert.True(ours.TryKeepWritersAway());
+            Assert.True(ours.TryLockOutWriters());
             Assert.NotEqual(0, Lock(theirs, 201, Libc.F_WRLCK));
         }
         Assert.Equal(0, Lock(theirs, 201, Libc.F_WRLCK));

@@ -11,7 +11,7 @@ static class DomainGuard
     const string Prefix = "ovirt-spm.";
 
     /// <summary>Volumes whose creation times are at most this far apart are assumed to come from one commit.</summary>
-    static readonly TimeSpan OneMoment = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan SameCommitWindow = TimeSpan.FromSeconds(1);
 
     static readonly string[] Refused =
     [
@@ -47,7 +47,7 @@ static class DomainGuard
         }
         // ovirt-spm creates all special volumes in one commit. If `spm` is newer or missing, another program created the domain.
         return group.Find(SpecialVolumes.Spm.Name)?.CreationTime is { } ours && group.Find(SpecialVolumes.Metadata.Name)?.CreationTime is { } theirs
-            && (ours - theirs).Duration() <= OneMoment
+            && (ours - theirs).Duration() <= SameCommitWindow
             ? null : "oVirt created it";
     }
 }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string>> users)
 {
     /// <summary>The number of images that are read concurrently, which matches the data lane's thread count.</summary>
-    const int AtOnce = 8;
+    const int Concurrency = 8;
 
     /// <param name="reference">One volume; null for every cow volume of the domain.</param>
     /// <exception cref="Refusal">The volume that was named is unknown or raw.</exception>
@@ -21,7 +21,7 @@ sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string
         }
         var ends = new VolumeEnd[volumes.Length];
         var next = -1;
-        await Task.WhenAll(Enumerable.Range(0, AtOnce).Select(async _ =>
+        await Task.WhenAll(Enumerable.Range(0, Concurrency).Select(async _ =>
         {
             while (Interlocked.Increment(ref next) is var index && index < volumes.Length)
             {

@@ -43,7 +43,7 @@ sealed class SeenMetadata(VolumeGroup first)
     }
 
     /// <summary>Records that this process is the SPM of this text's epoch, and so sees every commit in it.</summary>
-    public void Leads(VolumeGroup group)
+    public void ObserveAsSpm(VolumeGroup group)
     {
         Observe(group);
         lock (gate)
@@ -53,7 +53,7 @@ sealed class SeenMetadata(VolumeGroup first)
     }
 
     /// <summary>Records that a commit's outcome is unknown, so volumes that it deleted may legitimately be missing.</summary>
-    public void Doubt()
+    public void NoteUnknownOutcome()
     {
         lock (gate)
         {

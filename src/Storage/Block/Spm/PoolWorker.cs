@@ -258,7 +258,7 @@ sealed class PoolWorker(
     void RecordUnknownOutcome()
     {
         counters.Unknown();
-        seen?.Doubt();
+        seen?.NoteUnknownOutcome();
     }
 
     async Task CommitAsync(List<PoolRequest> batch)

@@ -31,7 +31,7 @@ sealed class VolumeExtension(
         {
             // Read the sizes from the image: the slot may predate an internal snapshot, and an interim SPM may not update it (R37).
             var sizes = await imager.SizesAsync(new ImageLayer(volume.Name, VolumeFormat.Cow, lv.SizeBytes, Segments(group, lv), false));
-            volume = volume with { Slot = volume.Slot!.Following(sizes) };
+            volume = volume with { Slot = volume.Slot!.WithSizes(sizes) };
         }
         var isOnDemand = request is { HostId: not null, ByPerson: false };
         var slot = Check(volume, request.SizeBytes, extent, isOnDemand || volume.Mark?.Kind == LiveKind.Arrival);

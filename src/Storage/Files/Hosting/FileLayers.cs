@@ -49,7 +49,7 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
     /// <remarks>F2: QEMU's locks keep the migration's source and destination from writing at the same time.</remarks>
     public async Task<ActivateVolumeReply> StandByAsync(string reference) => host.Describe(await activator.ActivateAsync(reference, readOnly: true, exclusive: false), readOnly: false);
 
-    public Task SetUseAsync(Guid volume, LayerUse use) => activator.TurnAsync(volume, use);
+    public Task SetUseAsync(Guid volume, LayerUse use) => activator.SetUseAsync(volume, use);
 
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => activator.CloseAsync(volume, formerChild);
 

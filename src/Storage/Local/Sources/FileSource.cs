@@ -7,7 +7,7 @@ sealed class FileSource(ITemplateSource content, IImageFile file, string shown, 
 {
     public long SizeBytes => content.SizeBytes;
 
-    public ITemplatePieces? Pieces => content.Pieces is { } pieces ? new StillPieces(pieces, file, shown) : null;
+    public ITemplatePieces? Pieces => content.Pieces is { } pieces ? new UnchangedPieces(pieces, file, shown) : null;
 
     public async Task FillAsync(string path, IProgress<double> progress, CancellationToken stop)
     {

@@ -29,7 +29,7 @@ sealed class SchemeProgram
         }
         foreach (var path in (string[])[folder, program])
         {
-            if (FileRights.WhyNotOnlyRoots(path) is { } why)
+            if (FileRights.WhyNotRootOnly(path) is { } why)
             {
                 throw Refusal.Conflict($"refusing to run {program}: {path}: {why}. It runs as root, so both the program and its directory "
                     + $"must be owned by root and writable only by root ('chown root {path}; chmod go-w {path}').");
@@ -85,7 +85,7 @@ sealed class SchemeProgram
                 $"{address.Shown} cannot be reached: '{program} {verb}' exited with {process.ExitCode}{await ErrorTextAsync(complaint)}.");
     }
 
-    async Task<string> ErrorTextAsync(CapturedOutput complaint) => await complaint.SentenceAsync(clock) is { Length: > 0 } text
+    async Task<string> ErrorTextAsync(CapturedOutput complaint) => await complaint.SummaryAsync(clock) is { Length: > 0 } text
         ? $": {address.Hide(text)}"
         : " and printed no error";
 }

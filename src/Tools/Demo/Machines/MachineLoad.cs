@@ -24,17 +24,17 @@ static class MachineLoad
     static int Value(int mib) => 1 + (mib * 7 % 250);
 
     public static Task WriteTemplateAsync(string image, CancellationToken stop) =>
-        PlayAsync(image, "qcow2", Enumerable.Range(0, TemplateMib).Select(mib => $"write -P {Value(mib)} {mib}M 1M"), stop);
+        RunQemuIoAsync(image, "qcow2", Enumerable.Range(0, TemplateMib).Select(mib => $"write -P {Value(mib)} {mib}M 1M"), stop);
 
     /// <param name="home">A file on the shared storage, wherever the machine's own disk is.</param>
     /// <exception cref="Refusal">qemu-io failed, or read back wrong data.</exception>
     public static async Task RunAsync(int machine, string disk, string format, string home, CancellationToken stop)
     {
-        await PlayAsync(disk, format, Disk(machine), stop);
-        await PlayAsync(home, "raw", Enumerable.Range(0, Homes).Select(number => $"write -P 9 {number * PieceKib}k {PieceKib}k"), stop);
+        await RunQemuIoAsync(disk, format, Disk(machine), stop);
+        await RunQemuIoAsync(home, "raw", Enumerable.Range(0, Homes).Select(number => $"write -P 9 {number * PieceKib}k {PieceKib}k"), stop);
     }
 
-    static async Task PlayAsync(string image, string format, IEnumerable<string> commands, CancellationToken stop)
+    static async Task RunQemuIoAsync(string image, string format, IEnumerable<string> commands, CancellationToken stop)
     {
         using var parent = new ProcessRunner.Parent("demo load");
         using var process = await parent.StartAsync(

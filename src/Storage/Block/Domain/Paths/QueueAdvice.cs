@@ -12,20 +12,20 @@ static class QueueAdvice
     {
         QueueLimit.Forever =>
             $"{map} queues I/O indefinitely when it has no path: requests outlast the lease ({timing.Expiry.TotalSeconds:0} s) and reach " +
-            $"the storage when a path returns, and the processes that issued them cannot be killed. {Cure(timing)}",
+            $"the storage when a path returns, and the processes that issued them cannot be killed. {Remedy(timing)}",
         QueueLimit.For { Time: var time } when time > timing.Expiry =>
             $"{map} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts " +
             $"({timing.Expiry.TotalSeconds:0} s): a queued write may then reach the storage after another host has become SPM. " +
-            $"{Cure(timing)}",
+            $"{Remedy(timing)}",
         QueueLimit.For { Time: var time } when time < timing.Expiry / 2 =>
             $"{map} queues I/O for only {time.TotalSeconds:0} s when it has no path: even an outage shorter than the lease " +
-            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Cure(timing)}",
+            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Remedy(timing)}",
         QueueLimit.None =>
             $"{map} fails I/O immediately when it has no path: even an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) " +
-            $"pauses guests and costs this host the SPM role. {Cure(timing)}",
+            $"pauses guests and costs this host the SPM role. {Remedy(timing)}",
         _ => null,
     };
 
-    static string Cure(LeaseTiming timing) =>
+    static string Remedy(LeaseTiming timing) =>
         $"Set no_path_retry × polling_interval to {timing.Expiry.TotalSeconds:0} s in /etc/multipath.conf (with polling_interval 5: overrides {{ no_path_retry {Math.Max(1, (int)(timing.Expiry.TotalSeconds / 5))} }}, since multipathd's own settings for the array override its defaults), then 'multipathd reconfigure'.";
 }

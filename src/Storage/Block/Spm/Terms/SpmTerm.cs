@@ -126,7 +126,7 @@ sealed class SpmTerm : ITerm
                     fence.Close(unknown.Reason);
                     return new TermStart.Failed(unknown.Reason);
             }
-            domain.Seen.Leads(store.Current);
+            domain.Seen.ObserveAsSpm(store.Current);
             var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.Sees) { ConfirmInterval = domain.Timing.IoTimeout / 2 };
             var volumes = await VolumeTable.LoadAsync(domain, worker);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));

@@ -25,7 +25,7 @@ static class CacheServer
         await ready();
         try
         {
-            await new FetchBehind(cache, file, source, clock, log).RunAsync(stop);
+            await new BackgroundFetch(cache, file, source, clock, log).RunAsync(stop);
             await Task.Delay(Timeout.InfiniteTimeSpan, stop);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

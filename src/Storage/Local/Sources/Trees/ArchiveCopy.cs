@@ -27,7 +27,7 @@ static class ArchiveCopy
                 await archive.WriteAsync(new byte[2 * TarHeader.Bytes], stop);
                 return rules.WhyNoSystem();
             }
-            if (!header.HasRightSum)
+            if (!header.HasValidChecksum)
             {
                 throw new InvalidDataException("a header has an invalid checksum");
             }

@@ -19,7 +19,7 @@ sealed class TarHeader(byte[] block)
 
     public bool IsEnd => !block.AsSpan().ContainsAnyExcept((byte)0);
 
-    public bool HasRightSum => Octal(block.AsSpan(SumAt, SumBytes)) == Sum(block);
+    public bool HasValidChecksum => Octal(block.AsSpan(SumAt, SumBytes)) == Sum(block);
 
     public TarEntryType Type => (TarEntryType)block[156];
 

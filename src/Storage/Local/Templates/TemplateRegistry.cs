@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace OvirtSpm.Storage.Local.Templates;
 
 /// <summary>Registers this host's templates, and fetches them on demand.</summary>
-sealed class TemplateShelf(ILocalStore store, ITemplateSources sources, LocalSpace space, TimeProvider clock)
+sealed class TemplateRegistry(ILocalStore store, ITemplateSources sources, LocalSpace space, TimeProvider clock)
 {
     readonly ConcurrentDictionary<Guid, SharedFetch> fetches = [];
 

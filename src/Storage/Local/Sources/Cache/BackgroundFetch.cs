@@ -7,7 +7,7 @@ namespace OvirtSpm.Storage.Local.Sources.Cache;
 /// To leave bandwidth free, it fetches one piece at a time, only while no guest waits for one, and then pauses for as long as the fetch
 /// took.
 /// </remarks>
-sealed class FetchBehind(TemplateCache cache, PieceFile file, PieceSource source, TimeProvider clock, ILogger log)
+sealed class BackgroundFetch(TemplateCache cache, PieceFile file, PieceSource source, TimeProvider clock, ILogger log)
 {
     static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 

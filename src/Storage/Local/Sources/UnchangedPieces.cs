@@ -2,7 +2,7 @@ namespace OvirtSpm.Storage.Local.Sources;
 
 /// <summary>Random access to a template file. Reads fail once the file has changed since it was opened.</summary>
 /// <param name="shown">The address without passwords, for messages.</param>
-sealed class StillPieces(ITemplatePieces pieces, IImageFile file, string shown) : ITemplatePieces
+sealed class UnchangedPieces(ITemplatePieces pieces, IImageFile file, string shown) : ITemplatePieces
 {
     public long SizeBytes => pieces.SizeBytes;
 

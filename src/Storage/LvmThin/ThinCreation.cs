@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>Creates draft logical volumes.</summary>
-sealed class ThinMaking(ThinStore store)
+sealed class ThinCreation(ThinStore store)
 {
     /// <summary>The LV names of the running creations, so that concurrent ones with the same alias get different names.</summary>
     readonly ConcurrentDictionary<string, Guid> pending = [];
@@ -20,7 +20,7 @@ sealed class ThinMaking(ThinStore store)
                     + "a thin volume uses only the space that is written.");
             }
             await store.Lvm.RunAsync(what, "lvcreate", ["-Wn", "-Zn", "-L", $"{notes.SizeBytes}b", "-n", name, .. tags, group.Group.Name]);
-            await WholeVolumes.ZeroAsync(store.PathOf(name), notes.SizeBytes, progress, stop);
+            await PreallocatedVolumes.ZeroAsync(store.PathOf(name), notes.SizeBytes, progress, stop);
         })
         : DraftAsync(notes, isHidden: false, (group, name, tags) => store.Lvm.RunAsync(
             $"volume {LocalDescription.Called(notes)} was not created", "lvcreate", [notes.IsLinked ? "-ky" : "-kn", "-V", $"{notes.SizeBytes}b", "-T", PoolOf(group), "-n", name, .. tags]));

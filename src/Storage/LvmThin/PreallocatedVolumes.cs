@@ -3,7 +3,7 @@ using OvirtSpm.Linux;
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>Preallocated volumes: linear LVs outside the pool. They are zeroed, because their extents may contain old data.</summary>
-sealed class WholeVolumes(ThinStore store)
+sealed class PreallocatedVolumes(ThinStore store)
 {
     /// <summary>Zeroes the new extents in a draft before adding them, so that a guest cannot see old data even after a crash.</summary>
     public async Task ExtendAsync(ThinVolume volume, long sizeBytes, string what)

@@ -7,7 +7,7 @@ namespace OvirtSpm.Api.Http;
 /// <summary>Rejects cross-site requests, which another site's page sends through the browser of a user who can reach this node.</summary>
 /// <remarks>The checks rely on headers that browsers add. curl, Prometheus, nodes and commands send no origin, and need none.</remarks>
 /// <param name="names">The host names under which this node may be addressed.</param>
-sealed class WebPages(IReadOnlyCollection<string> names)
+sealed class CrossSiteGuard(IReadOnlyCollection<string> names)
 {
     public Task CheckAsync(HttpContext context, RequestDelegate next)
     {
