@@ -16,5 +16,6 @@ static class LogLines
     /// <summary>Logs a failure that loses something, or that stops the node or its host.</summary>
     public static void Error(this ILogger log, string line) => log.Write(LogLevel.Error, line);
 
-    public static void Write(this ILogger log, LogLevel level, string line) => log.Log(level, default, line, null, static (text, _) => text);
+    public static void Write(this ILogger log, LogLevel level, string line) =>
+        log.Log(level, default, line, null, static (text, _) => text);
 }

@@ -14,7 +14,8 @@ sealed class AccessStore(IControlArea controlArea)
     ILeaseArea? area;
 
     /// <summary>Token checks read through a separate handle, so that they cannot delay a lease renewal.</summary>
-    ILeaseArea Area => area ??= controlArea.Aside(new Region(SpmLayout.Grants.OffsetBytes, SpmLayout.Grants.SizeBytes + SpmLayout.Authority.SizeBytes));
+    ILeaseArea Area =>
+        area ??= controlArea.Aside(new Region(SpmLayout.Grants.OffsetBytes, SpmLayout.Grants.SizeBytes + SpmLayout.Authority.SizeBytes));
 
     static long AuthorityOffset => SpmLayout.Authority.OffsetBytes - SpmLayout.Grants.OffsetBytes;
 
@@ -30,17 +31,20 @@ sealed class AccessStore(IControlArea controlArea)
         ReadAsync(0, SpmLayout.Grants.SizeBytes / 2, GrantRecord.Most, GrantsFrom(1));
 
     public async Task<RecordCopies<AuthorityRecord>> ReadAuthorityAsync() => (await ReadAsync(
-        AuthorityOffset, SpmLayout.Authority.SizeBytes / 2, 1, (ReadOnlySpan<byte> sector, int _, out AuthorityRecord? record) => AuthorityRecord.TryParse(sector, controlArea.Superblock.Pool, out record)))[0].Copies;
+        AuthorityOffset, SpmLayout.Authority.SizeBytes / 2, 1, (ReadOnlySpan<byte> sector, int _, out AuthorityRecord? record) =>
+            AuthorityRecord.TryParse(sector, controlArea.Superblock.Pool, out record)))[0].Copies;
 
     /// <param name="before">The copies that are currently stored.</param>
     /// <param name="record">Builds the record for a given sequence number.</param>
     /// <exception cref="Refusal">The term has ended. It is safe to retry the request.</exception>
     public Task WriteAsync(PoolFence fence, int number, RecordCopies<GrantRecord> before, Func<ulong, GrantRecord> record) => WriteAsync(
-        fence, before, SpmLayout.Grants.OffsetBytes + (number - 1) * controlArea.Layout.SectorSize, SpmLayout.Grants.SizeBytes / 2, sector => record(Next(fence, before)).Format(sector));
+        fence, before, SpmLayout.Grants.OffsetBytes + (number - 1) * controlArea.Layout.SectorSize, SpmLayout.Grants.SizeBytes / 2,
+        sector => record(Next(fence, before)).Format(sector));
 
     /// <inheritdoc cref="WriteAsync(PoolFence, int, RecordCopies{GrantRecord}, Func{ulong, GrantRecord})"/>
     public Task WriteAsync(PoolFence fence, RecordCopies<AuthorityRecord> before, byte[] certificate) => WriteAsync(
-        fence, before, SpmLayout.Authority.OffsetBytes, SpmLayout.Authority.SizeBytes / 2, sector => new AuthorityRecord(controlArea.Superblock.Pool, Next(fence, before), certificate).Format(sector));
+        fence, before, SpmLayout.Authority.OffsetBytes, SpmLayout.Authority.SizeBytes / 2,
+        sector => new AuthorityRecord(controlArea.Superblock.Pool, Next(fence, before), certificate).Format(sector));
 
     static ulong Next<T>(PoolFence fence, RecordCopies<T> before) where T : class, ICopiedSector => Math.Max(before.NextSequence, fence.Epoch << EpochShift);
 
@@ -56,7 +60,8 @@ sealed class AccessStore(IControlArea controlArea)
     delegate RecordError ParseSector<T>(ReadOnlySpan<byte> sector, int at, out T? record);
 
     ParseSector<GrantRecord> GrantsFrom(int first) =>
-        (ReadOnlySpan<byte> sector, int at, out GrantRecord? record) => GrantRecord.TryParse(sector, controlArea.Superblock.Pool, first + at, out record);
+        (ReadOnlySpan<byte> sector, int at, out GrantRecord? record) =>
+            GrantRecord.TryParse(sector, controlArea.Superblock.Pool, first + at, out record);
 
     async Task<(RecordCopies<T> Copies, bool IsUnreadable)[]> ReadAsync<T>(long offsetBytes, long apartBytes, int count, ParseSector<T> parse) where T : class, ICopiedSector
     {

@@ -2,7 +2,8 @@ namespace OvirtSpm.DataPath;
 
 /// <summary>A write, zeroing or discard of a volume range, which is issued one segment at a time.</summary>
 /// <param name="Data">The payload of a write; empty otherwise.</param>
-internal readonly record struct RangeChange(RangeChange.Operation Kind, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
+internal readonly record struct RangeChange(
+    RangeChange.Operation Kind, long OffsetBytes, long LengthBytes, ReadOnlyMemory<byte> Data = default)
 {
     public enum Operation
     {
@@ -17,7 +18,8 @@ internal readonly record struct RangeChange(RangeChange.Operation Kind, long Off
     public ValueTask Begin(VolumeSegment piece, long doneBytes) => Kind switch
     {
         Operation.Write => piece.Device.WriteAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
-        Operation.WriteDurable => piece.Device.WriteDurableAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
+        Operation.WriteDurable =>
+            piece.Device.WriteDurableAsync(piece.DeviceOffsetBytes, Data.Slice((int)doneBytes, (int)piece.LengthBytes)),
         Operation.Discard => piece.Device.DiscardAsync(piece.DeviceOffsetBytes, piece.LengthBytes),
         _ => piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: Kind == Operation.ZeroPunch),
     };

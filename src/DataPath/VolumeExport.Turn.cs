@@ -50,7 +50,8 @@ public sealed partial class VolumeExport
     {
         Interlocked.Increment(ref heldInStandby);
         // There is no timeout, because QEMU drops a disk that returns an error while it opens the image.
-        await waiting.Writable.Task.WaitAsync(gone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await waiting.Writable.Task.WaitAsync(gone)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         Interlocked.Decrement(ref heldInStandby);
     }
 

@@ -49,7 +49,8 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         this.metrics = metrics;
         this.logger = logger ?? NullLogger.Instance;
         SectorSize = sectorSize;
-        (maximumBytes, readOnly, advertisesWrites) = (options.MaximumBytes, options.ReadOnly, options.MayBecomeWritable || !options.ReadOnly);
+        (maximumBytes, readOnly, advertisesWrites) =
+            (options.MaximumBytes, options.ReadOnly, options.MayBecomeWritable || !options.ReadOnly);
         held = new HeldWrites(growth, options, clock, metrics);
         held.Grown(table.AllocatedBytes);
     }
@@ -197,7 +198,9 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
             return Answer(error);
         }
 
-        var done = await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? RangeChange.Operation.Zero : RangeChange.Operation.ZeroPunch, offsetBytes, lengthBytes), gone);
+        var done =
+            await ChangeAsync(new(flags.HasFlag(NbdCommandFlags.NoHole) ? RangeChange.Operation.Zero : RangeChange.Operation.ZeroPunch,
+                offsetBytes, lengthBytes), gone);
         return done == NbdError.None && flags.HasFlag(NbdCommandFlags.ForceUnitAccess) ? await FlushAsync(gone) : done;
     }
 

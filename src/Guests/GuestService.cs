@@ -59,7 +59,8 @@ sealed class GuestService(
         guests.Values.FirstOrDefault(guest => guest.Qmp == address) is { } found ? (found.Name, found.Watch) : default;
 
     /// <summary>The guests that are paused on an I/O error on a disk of this pool.</summary>
-    public IEnumerable<GuestReply> OnStorageError => guests.Values.Where(guest => guest.Watch.State.IsPausedOnError).Select(guest => guest.Describe());
+    public IEnumerable<GuestReply> OnStorageError =>
+        guests.Values.Where(guest => guest.Watch.State.IsPausedOnError).Select(guest => guest.Describe());
 
     public IEnumerable<string> PauseWarnings =>
         guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<string>();
@@ -169,7 +170,8 @@ sealed class GuestService(
         [.. guests.Values.Where(guest => guest.Watch.State.Connected && guest.Disk(volume) is { Phase: not DiskPhase.Lost }).Select(guest => guest.Name).Order(StringComparer.Ordinal)];
 
     /// <summary>A volume's growth parameters, from its guest's writes; null if no watched guest has it.</summary>
-    public GrowthReply? GrowthOf(Guid volume) => guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? DescribeGrowth(disk) : null;
+    public GrowthReply? GrowthOf(Guid volume) =>
+        guests.Values.Select(guest => guest.Disk(volume)).OfType<DiskState>().FirstOrDefault() is { } disk ? DescribeGrowth(disk) : null;
 
     /// <summary>Returns null for volumes that grow without extends.</summary>
     GrowthReply? DescribeGrowth(DiskState disk)

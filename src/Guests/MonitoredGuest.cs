@@ -24,7 +24,8 @@ sealed class MonitoredGuest
     readonly TaskCompletionSource seen = new(TaskCreationOptions.RunContinuationsAsynchronously);
     bool wasOnError;
 
-    public MonitoredGuest(string name, string qmp, GuestWatch watch, Func<DiskState, GrowthReply?> weigh, Func<Guid, long>? growsAlone, ILogger log)
+    public MonitoredGuest(
+        string name, string qmp, GuestWatch watch, Func<DiskState, GrowthReply?> weigh, Func<Guid, long>? growsAlone, ILogger log)
     {
         (Name, Qmp, Watch, this.weigh, this.growsAlone, this.log) = (name, qmp, watch, weigh, growsAlone, log);
         watch.Changed += OnChanged;
@@ -61,7 +62,8 @@ sealed class MonitoredGuest
                 Name, Qmp, state.Connected ? state.RunStatus : "not connected",
                 // While the monitor is connected, a lost disk has been removed from the guest, so omit it.
                 [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
-                state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null, state.IsPausedOnError, ResumeBehaviors.Name(state.Policy.Behavior),
+                state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null,
+                state.IsPausedOnError, ResumeBehaviors.Name(state.Policy.Behavior),
                 state.Policy.Behavior is ResumeBehavior.Kill ? state.Policy.KillAfter.TotalSeconds : null);
         }
     }
@@ -70,8 +72,10 @@ sealed class MonitoredGuest
 
     GuestDiskReply Describe(DiskState disk) => new(
         disk.Volume.Volume.ToString(), disk.PausedForSpace ? "paused" : disk.Failed ? "failed" : disk.Phase.ToString().ToLowerInvariant(),
-        growsAlone?.Invoke(disk.Volume.Volume) ?? disk.AllocatedBytes, disk.HighestWrittenBytes, disk.ThresholdBytes is GuestService.Never ? null : disk.ThresholdBytes, (int)disk.Extends, disk.LastLatency?.TotalMilliseconds,
-        disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [], weigh(disk));
+        growsAlone?.Invoke(disk.Volume.Volume) ?? disk.AllocatedBytes, disk.HighestWrittenBytes,
+        disk.ThresholdBytes is GuestService.Never ? null : disk.ThresholdBytes, (int)disk.Extends, disk.LastLatency?.TotalMilliseconds,
+        disk.Detail.Length > 0 ? disk.Detail : null, history.TryGetValue(disk.Volume, out var seen) ? [.. seen.Milliseconds] : [],
+        weigh(disk));
 
     /// <summary>Called after every state change. Logs storage errors, and records each extend's latency once.</summary>
     void OnChanged(GuestState state)

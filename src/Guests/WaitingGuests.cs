@@ -10,7 +10,8 @@ namespace OvirtSpm.Guests;
 /// <param name="place">The domain's location, for error messages.</param>
 /// <param name="free">Reads the free bytes of the domain's file system or thin pool.</param>
 /// <param name="maxBytes">The maximum size of a volume that is active on this host; null for any other volume.</param>
-sealed class WaitingGuests(string place, Func<Task<long>> free, Func<VolumeKey, long?> maxBytes, GrowthRefusals refusals, TimeProvider clock) : IExtendRequests
+sealed class WaitingGuests(
+    string place, Func<Task<long>> free, Func<VolumeKey, long?> maxBytes, GrowthRefusals refusals, TimeProvider clock) : IExtendRequests
 {
     /// <summary>The free space required to resume a guest; less would be used up immediately.</summary>
     const long MinFreeBytes = 16 << 20;

@@ -81,7 +81,8 @@ class ControlDevice : IControlDevice
 
     public Task WhenControlWritesReturnedAsync() => Task.WhenAll(leases.WhenWritesReturnedAsync(), metadata.IsValueCreated ? metadata.Value.WhenWritesReturnedAsync() : Task.CompletedTask);
 
-    public Task WhenAllWritesReturnedAsync() => Task.WhenAll(device.WhenWritesReturnedAsync(), asideDevice?.WhenWritesReturnedAsync() ?? Task.CompletedTask);
+    public Task WhenAllWritesReturnedAsync() =>
+        Task.WhenAll(device.WhenWritesReturnedAsync(), asideDevice?.WhenWritesReturnedAsync() ?? Task.CompletedTask);
 
     public void Dispose()
     {

@@ -91,7 +91,8 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         var words = line.Split(' ');
         var dash = Array.IndexOf(words, "-");
         return dash < 6 || words.Length < dash + 4 ? null
-            : new ShareMount(Unescape(words[4]), words[dash + 1], Unescape(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
+            : new ShareMount(
+                Unescape(words[4]), words[dash + 1], Unescape(words[dash + 2]), [.. words[5].Split(','), .. words[dash + 3].Split(',')]);
     }
 
     /// <summary>Decodes octal escapes, such as \040 for a space.</summary>

@@ -32,7 +32,8 @@ static unsafe class SocketDiagnosis
             fixed (byte* requestBytes = request, replyBytes = reply)
             {
                 // The kernel queues its reply during the write, so a non-blocking read is enough.
-                return Libc.write(socket, requestBytes, RequestBytes) == RequestBytes && Libc.read(socket, replyBytes, (nuint)reply.Length) >= ReplyBytes ? Read(reply) : null;
+                return Libc.write(socket, requestBytes, RequestBytes) == RequestBytes
+                    && Libc.read(socket, replyBytes, (nuint)reply.Length) >= ReplyBytes ? Read(reply) : null;
             }
         }
         finally

@@ -57,7 +57,8 @@ sealed class UnixVolumeServer : IVolumeServer
     {
         public string SocketPath => server.SocketPath;
 
-        public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
+        public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
+            clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
 
         public ValueTask DisposeAsync() => server.DisposeAsync();
     }

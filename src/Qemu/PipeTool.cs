@@ -15,7 +15,8 @@ sealed class PipeTool : IAsyncDisposable
     {
         var missing = $"{program} is not installed; it is needed to unpack this file. Install {package}.";
         // Use the C locale, because the program's messages are parsed.
-        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/", missing, keepInputOpen: true, createsFiles);
+        process = QemuProcess.Start("env", ["LC_ALL=C", QemuProcess.Find(program) ?? throw Refusal.Unavailable(missing), .. arguments], "/",
+            missing, keepInputOpen: true, createsFiles);
         (complaint, this.clock) = (new CapturedOutput(process.StandardError), clock);
     }
 

@@ -17,7 +17,8 @@ static class QemuCommand
     /// qemu-img creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
     public static async Task<string> RunAsync(
-        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0, bool createsFiles = false)
+        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0,
+        bool createsFiles = false)
     {
         using var process = QemuProcess.Start("qemu-img", arguments, directory,
             "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "

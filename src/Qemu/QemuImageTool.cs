@@ -36,7 +36,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public async Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop)
     {
         await using var served = await ServeAsync([image], null, _ => false);
-        var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory, ["check", "--output=json", WithoutBacking(served, image)], null, stop, LeaksOnly);
+        var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory,
+            ["check", "--output=json", WithoutBacking(served, image)], null, stop, LeaksOnly);
         return Read(report, "image-end-offset", $"volume {image.Volume}");
     }
 
@@ -118,7 +119,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public async Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop)
     {
         await using var served = await ServeAsync([image], mayWrite, _ => true);
-        using var info = JsonDocument.Parse(await QemuCommand.RunAsync($"reading volume {image.Volume}", served.Directory, ["info", "--output=json", WithoutBacking(served, image)], null, stop));
+        using var info = JsonDocument.Parse(await QemuCommand.RunAsync(
+            $"reading volume {image.Volume}", served.Directory, ["info", "--output=json", WithoutBacking(served, image)], null, stop));
         if (info.RootElement.GetProperty("virtual-size").GetInt64() is var has && has >= capacityBytes)
         {
             return has; // an earlier attempt has already resized it
@@ -131,7 +133,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
                 $"removing the bitmap '{bitmap}', which backups can no longer use, from volume {image.Volume}",
                 served.Directory, ["bitmap", "--remove", WithoutBacking(served, image), bitmap], null, stop);
         }
-        await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory, ["resize", "-q", WithoutBacking(served, image), $"{capacityBytes}"], null, stop);
+        await QemuCommand.RunAsync($"resizing volume {image.Volume}", served.Directory,
+            ["resize", "-q", WithoutBacking(served, image), $"{capacityBytes}"], null, stop);
         await served.FlushAsync();
         return capacityBytes;
     }

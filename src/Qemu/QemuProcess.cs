@@ -20,7 +20,8 @@ static class QemuProcess
     /// The tool creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
     /// <exception cref="Refusal">The program is not installed, or cannot be started.</exception>
-    public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage, bool keepInputOpen = false, bool createsFiles = false)
+    public static Process Start(string program, IEnumerable<string> arguments, string directory, string missingMessage,
+        bool keepInputOpen = false, bool createsFiles = false)
     {
         // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.
         var found = Find(program) ?? throw Refusal.Unavailable(missingMessage);

@@ -77,7 +77,8 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         }
         await using var served = ServedFile.Serve(server, scratch, source);
         await QemuCommand.RunAsync(
-            $"converting {source.Name}", served.Directory, ["convert", "-p", "-O", QemuImageTool.Name(format), .. Options(format), served.Address, path], progress, stop, createsFiles: true);
+            $"converting {source.Name}", served.Directory, ["convert", "-p", "-O", QemuImageTool.Name(format), .. Options(format),
+                served.Address, path], progress, stop, createsFiles: true);
     }
 
     /// <summary>Without force_size, QEMU rounds a VHD's size up to a CHS geometry.</summary>

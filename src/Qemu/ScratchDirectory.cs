@@ -122,7 +122,8 @@ sealed class ScratchDirectory : IDisposable
     {
         try
         {
-            return !File.Exists(System.IO.Path.Combine(directory, LockName)) && DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > GracePeriod;
+            return !File.Exists(System.IO.Path.Combine(directory, LockName))
+                && DateTime.UtcNow - Directory.GetLastWriteTimeUtc(directory) > GracePeriod;
         }
         catch (IOException)
         {

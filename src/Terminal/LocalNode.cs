@@ -20,7 +20,8 @@ static class LocalNode
         }
         try
         {
-            return File.ReadAllText(Path.Combine(state, "url")) is { Length: > 0 } written ? TypedAddress.Parse(written.Trim()) : DefaultUrl;
+            return File.ReadAllText(Path.Combine(state, "url")) is { Length: > 0 } written
+                ? TypedAddress.Parse(written.Trim()) : DefaultUrl;
         }
         catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or Refusal)
         {

@@ -17,7 +17,8 @@ static class TypedAddress
         if (!Uri.TryCreate(hasScheme ? typed : "http://" + typed, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https") || address.Host.Length == 0)
         {
             throw Refusal.Invalid(
-                $"'{typed}' is not the address of a node: expected HOST:PORT or http://HOST:PORT, e.g. 192.0.2.1:{NodeAddress.DefaultPort}.");
+                $"'{typed}' is not the address of a node: expected HOST:PORT or http://HOST:PORT, e.g. "
+                + $"192.0.2.1:{NodeAddress.DefaultPort}.");
         }
         return hasScheme ? typed
             : DomainPath.NodeOf(new UriBuilder(address) { Port = HasPort(typed) ? address.Port : NodeAddress.DefaultPort }.Uri);

@@ -12,7 +12,8 @@ static class TypedSpan
     public static TimeSpan? Parse(string given)
     {
         var unit = given is [.., var last] ? last switch { 's' => 1, 'm' => 60, 'h' => 3600, 'd' => 86_400, 'w' => 604_800, _ => 0 } : 0;
-        return unit > 0 && double.TryParse(given[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count) && count * unit < MaxSeconds
+        return unit > 0 && double.TryParse(given[..^1], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var count)
+            && count * unit < MaxSeconds
             ? TimeSpan.FromSeconds(count * unit) : null;
     }
 }

@@ -69,7 +69,8 @@ sealed class RequestDeduplicator(OperationJournal journal)
                 _ => await act(id),
             };
         }
-        catch (Refusal refusal) when (refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
+        catch (Refusal refusal)
+            when (refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
         {
             Remember(id, refusal);
             throw;

@@ -35,7 +35,8 @@ public sealed class FullShareTests : IDisposable
 
             File.WriteAllBytes(Path.Combine(mounted, "fill"), new byte[(await spm.Domain.Share.SpaceAsync()).FreeBytes]);
             Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.CreateAsync(parent: "disk"))).Code);
-            Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new VolumeChange.Rename("other") { Volume = "disk" }))).Code);
+            Assert.Equal(RefusalCode.NoSpace,
+                (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new VolumeChange.Rename("other") { Volume = "disk" }))).Code);
             Assert.Null(spm.Term.Fence.ClosedBecause);
 
             File.Delete(Path.Combine(mounted, "fill"));

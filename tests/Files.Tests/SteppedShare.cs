@@ -33,7 +33,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => Change($"write {path}", () => inner.WriteAsync(path, bytes));
 
-    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) => Change($"make {path}", () => inner.CreateFileAsync(path, sizeBytes, isWhole));
+    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) =>
+        Change($"make {path}", () => inner.CreateFileAsync(path, sizeBytes, isWhole));
 
     public Task ResizeAsync(string path, long sizeBytes) => Change($"resize {path}", () => inner.ResizeAsync(path, sizeBytes));
 
@@ -51,7 +52,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public IControlDevice OpenRecords(string path, bool readOnly, int sectorSize) => inner.OpenRecords(path, readOnly, sectorSize);
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) => new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
+        new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
 
     public void Dispose() => inner.Dispose();
 

@@ -107,7 +107,8 @@ public class GrowthPolicyTests
         Assert.Equal((16 * MiB, 64 * MiB, 64 * MiB), (weighed.AwaitedBytes, weighed.MinimumWatermarkBytes, weighed.WatermarkBytes));
         Assert.Equal((400 * MiB, 128 * MiB, 512 * MiB), (weighed.LastingBytes, weighed.MinimumChunkBytes, weighed.ChunkBytes));
         Assert.True(weighed.IsMeasured);
-        Assert.Equal((64 * MiB, 128 * MiB, false), GrowthPolicy.Default.Compute(0, TimeSpan.Zero) is var idle ? (idle.WatermarkBytes, idle.ChunkBytes, idle.IsMeasured) : default);
+        Assert.Equal((64 * MiB, 128 * MiB, false),
+            GrowthPolicy.Default.Compute(0, TimeSpan.Zero) is var idle ? (idle.WatermarkBytes, idle.ChunkBytes, idle.IsMeasured) : default);
     }
 
     [Fact]
@@ -127,7 +128,10 @@ public class GrowthPolicyTests
                 Assert.InRange(weighed.WatermarkBytes, idle.WatermarkBytes, policy.MaximumChunkBytes);
                 Assert.InRange(weighed.ChunkBytes, Math.Max(idle.ChunkBytes, weighed.WatermarkBytes), policy.MaximumChunkBytes);
                 Assert.Equal(0, weighed.ChunkBytes % policy.ExtentBytes);
-                foreach (var worse in new[] { policy.Compute(rate + (more * MiB / 1000.0), latency), policy.Compute(rate, latency + TimeSpan.FromMilliseconds(more)) })
+                foreach (var worse in new[]
+                {
+                    policy.Compute(rate + (more * MiB / 1000.0), latency), policy.Compute(rate, latency + TimeSpan.FromMilliseconds(more)),
+                })
                 {
                     Assert.True(worse.WatermarkBytes >= weighed.WatermarkBytes && worse.ChunkBytes >= weighed.ChunkBytes);
                 }

@@ -51,7 +51,8 @@ public sealed class SpaceTests
             input =>
             {
                 var (size, rules) = (input.extents * Extent, SpaceTags.Default with { ReservePercent = input.percent, ReserveMib = input.mib });
-                var floors = new[] { SpaceUse.Guest, SpaceUse.User, SpaceUse.Creation }.Select(use => PoolSpace.Floor(use, size, rules, Extent)).ToList();
+                var floors = new[] { SpaceUse.Guest, SpaceUse.User, SpaceUse.Creation }.Select(
+                    use => PoolSpace.Floor(use, size, rules, Extent)).ToList();
                 Assert.Equal(0, floors[0]);
                 Assert.True(floors[0] <= floors[1] && floors[1] <= floors[2] && floors[2] <= size);
                 Assert.All(floors, floor => Assert.Equal(0, floor % Extent));

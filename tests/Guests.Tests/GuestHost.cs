@@ -43,7 +43,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public bool IsWriter => Active.Any(volume => !volume.ReadOnly);
 
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
-        && node.Leader.Route() is not LeaderRoute.Nobody;
+        && node.Leader.Route() is not LeaderRoute.None;
 
     public string SocketOf(string volume) => Path.Combine(directory, $"{volume}.sock");
 

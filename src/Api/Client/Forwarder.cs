@@ -64,7 +64,8 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         for (var hosts = 1; ; hosts++)
         {
             using var response = await SendAsync(context, next, caller, body);
-            if (response.StatusCode == HttpStatusCode.TemporaryRedirect && response.Headers.Location is { } location && hosts < MaxHops && body is not null)
+            if (response.StatusCode == HttpStatusCode.TemporaryRedirect && response.Headers.Location is { } location && hosts < MaxHops
+                && body is not null)
             {
                 next = new Uri(next, location);
                 continue;

@@ -55,7 +55,8 @@ static class MemberConnection
                     TargetHost = DomainPath.ServerNameFor(request, TlsListener.ServerName),
                     ClientCertificateContext = SslStreamCertificateContext.Create(members.Certificate, null, offline: true),
                     CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
-                    RemoteCertificateValidationCallback = (_, certificate, _, _) => IsExpectedHost(members, host, certificate as X509Certificate2),
+                    RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                        IsExpectedHost(members, host, certificate as X509Certificate2),
                 },
                 stop);
             return tls;

@@ -19,12 +19,14 @@ sealed class NodeAddress(string url, IPEndPoint listening)
     /// <remarks>If the port or address differs, or the node listens on loopback, a proxy terminates TLS and the address is kept.</remarks>
     public static NodeAddress Of(string? advertised, IPEndPoint listening) => new(
         advertised is null ? $"http://{listening}"
-        : Uri.TryCreate(advertised, UriKind.Absolute, out var uri) && uri.Scheme == Uri.UriSchemeHttps && uri.Port == listening.Port && !IPAddress.IsLoopback(listening.Address) && LeadsTo(uri.DnsSafeHost, listening.Address)
+        : Uri.TryCreate(advertised, UriKind.Absolute, out var uri) && uri.Scheme == Uri.UriSchemeHttps && uri.Port == listening.Port
+            && !IPAddress.IsLoopback(listening.Address) && LeadsTo(uri.DnsSafeHost, listening.Address)
             ? new UriBuilder(uri) { Scheme = Uri.UriSchemeHttp }.Uri.GetLeftPart(UriPartial.Authority) : advertised,
         listening);
 
     /// <summary>True for an address that other machines cannot use: loopback, wildcard or IPv6 link-local.</summary>
-    public static bool IsForOwnHostOnly(string url) => AddressOf(url) is { } address && (IsLoopbackOrAny(address) || address.IsIPv6LinkLocal);
+    public static bool IsForOwnHostOnly(string url) =>
+        AddressOf(url) is { } address && (IsLoopbackOrAny(address) || address.IsIPv6LinkLocal);
 
     /// <summary>Encloses an IPv6 address in brackets, for use in a URL.</summary>
     public static string Bracketed(string host) => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;

@@ -15,7 +15,8 @@ sealed class NodeClient : IPeerNode, IDisposable
     /// The node belongs to another pool. Its redirects are not followed, because they could lead anywhere, including back to this host.
     /// </param>
     /// <param name="spm">If the node is contacted as the SPM: details for the error message in case it does not respond.</param>
-    public NodeClient(string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isForeign = false)
+    public NodeClient(
+        string url, TimeSpan? timeout = null, HttpMessageHandler? handler = null, SpmSilence? spm = null, bool isForeign = false)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https" or LocalSocket.Scheme))
         {
@@ -242,10 +243,12 @@ sealed class NodeClient : IPeerNode, IDisposable
 
     public Task<RekeyReply> RekeyAsync() => SendAsync<RekeyReply>(HttpMethod.Post, "v1/rekey");
 
-    public Task<HandOverNoticeReply> NotifyAsync(HandOverNotice notice) => SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
+    public Task<HandOverNoticeReply> NotifyAsync(HandOverNotice notice) =>
+        SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
 
     /// <summary>Not retried, because an event must not be logged twice.</summary>
-    public Task<EventNoticeReply> NotifyAsync(EventNotice notice) => SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
+    public Task<EventNoticeReply> NotifyAsync(EventNotice notice) =>
+        SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);
 
     public Task<HostWishesReply> SetPreferencesAsync(string host, HostWishesRequest request) =>
         SendAsync<HostWishesReply>(HttpMethod.Post, $"v1/hosts/{Uri.EscapeDataString(host)}/wishes", request);

@@ -152,7 +152,8 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     /// <summary>R24: whether the removal was committed, by whichever SPM.</summary>
     async Task<bool> HasLeftAsync(string id)
     {
-        for (var since = clock.GetTimestamp(); clock.GetElapsedTime(since) < AnswerLimit; await Pause.ForAsync(PollInterval, clock, CancellationToken.None))
+        for (var since = clock.GetTimestamp(); clock.GetElapsedTime(since) < AnswerLimit; await Pause.ForAsync(
+            PollInterval, clock, CancellationToken.None))
         {
             var running = false;
             try

@@ -56,7 +56,8 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
                 }
                 (reported, lastReply) = (false, Stopwatch.GetTimestamp());
             }
-            catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
+            catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader
+                && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
             {
                 // A new SPM is being elected, and will know the task's outcome.
                 if (!reported)

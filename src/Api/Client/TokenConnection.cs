@@ -37,7 +37,11 @@ sealed class TokenConnection : DelegatingHandler
         {
             ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(2),
             ConnectCallback = (asked, stop) => NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
-            SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, certificate, _, _) => certificate is X509Certificate2 key && AcceptCertificate(key) },
+            SslOptions = new SslClientAuthenticationOptions
+            {
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                    certificate is X509Certificate2 key && AcceptCertificate(key),
+            },
         };
     }
 
@@ -92,7 +96,8 @@ sealed class TokenConnection : DelegatingHandler
     {
         try
         {
-            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } reply ? X509Certificate2.CreateFromPem(reply.Certificate) : null;
+            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } reply
+                ? X509Certificate2.CreateFromPem(reply.Certificate) : null;
         }
         catch (Exception other) when (other is JsonException or CryptographicException)
         {

@@ -52,7 +52,8 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             { } least when context.Features.Get<Gateway>() is { } gateway => CheckGatewayAsync(gateway, least, context, next),
             // Metrics are scraped every few seconds and are open to all local users, so skip the user lookup.
             Role.Metrics when context.Features.Get<Peer>() is { IsElsewhere: false } => next(context),
-            { } least when context.Features.Get<Peer>() is { } peer => peer.Known is { } known && known.Role >= least ? next(context) : CheckPeerAsync(peer, least, context, next),
+            { } least when context.Features.Get<Peer>() is { } peer =>
+                peer.Known is { } known && known.Role >= least ? next(context) : CheckPeerAsync(peer, least, context, next),
             _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
         };
     }

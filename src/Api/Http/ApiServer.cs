@@ -26,7 +26,8 @@ static class ApiServer
     /// <param name="service">
     /// A service that starts and stops with the API. Its shutdown has no timeout, because the framework's 30 s could interrupt a handover.
     /// </param>
-    public static WebApplication Build(Socket? listener, INodeService node, IHostedService? service = null, ApiServerOptions? settings = null)
+    public static WebApplication Build(
+        Socket? listener, INodeService node, IHostedService? service = null, ApiServerOptions? settings = null)
     {
         settings ??= new ApiServerOptions();
         var access = new Access(settings.Callers, settings.Members, settings.RemoteAuth);
@@ -146,13 +147,18 @@ static class ApiServer
     static void MapHosts(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/handover", Role.Member, (HandOverRequest request, HttpRequest http) =>
-            AtLeaderAsync(node, http, () => Audited(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}", node.Hosts.HandOverAsync(request))));
+            AtLeaderAsync(
+                node, http,
+                () => Audited(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}",
+                    node.Hosts.HandOverAsync(request))));
         app.MapPost("/v1/handover/notice", Role.Member, (HandOverNotice notice) => node.Hosts.HandleNoticeAsync(notice));
         app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, async (string host, HostWishesRequest request, HttpRequest http) =>
-            await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http) : Results.Ok(await Audited(node, http, DescribePreferences(host, request), node.Hosts.SetPreferencesAsync(request))));
+            await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http)
+                : Results.Ok(await Audited(node, http, DescribePreferences(host, request), node.Hosts.SetPreferencesAsync(request))));
         app.MapPost("/v1/rekey", Role.Admin, (HttpRequest http) => Audited(node, http, "host rekey", node.Hosts.RekeyAsync()));
         app.MapPost("/v1/hosts/{host}/confirm-dead", Role.Admin, (string host, ConfirmDeadRequest request, HttpRequest http) =>
-            AtLeaderAsync(node, http, () => Audited(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
+            AtLeaderAsync(
+                node, http, () => Audited(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
     }
 
     static string DescribePreferences(string host, HostWishesRequest request) => request.Maintenance is { } on
@@ -216,11 +222,13 @@ static class ApiServer
             await forwarder.WaitForKeyAsync(url, caller);
         }
         return ForwarderOf(url, http) is { } passing
-            ? passing : Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
+            ? passing
+            : Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
     }
 
     /// <summary>Keeps an HTTPS client on HTTPS in a redirect. Hosts choose TLS themselves, regardless of the scheme.</summary>
-    static string RedirectUrl(string url, HttpRequest http) => http.IsHttps && http.HttpContext.Connection.ClientCertificate is null && Uri.TryCreate(url, UriKind.Absolute, out var there)
+    static string RedirectUrl(string url, HttpRequest http) =>
+        http.IsHttps && http.HttpContext.Connection.ClientCertificate is null && Uri.TryCreate(url, UriKind.Absolute, out var there)
         ? new UriBuilder(there) { Scheme = Uri.UriSchemeHttps }.Uri.ToString() : url;
 
     /// <summary>

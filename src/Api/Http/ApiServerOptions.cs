@@ -12,7 +12,8 @@ namespace OvirtSpm.Api.Http;
 /// <param name="auth">Authenticates remote users; null where they are not served.</param>
 /// <param name="others">Queries other hosts for the web UI. If null, the UI shows only this node's data.</param>
 /// <param name="local">The node's Unix socket, already listening. The caller retains ownership.</param>
-sealed class ApiServerOptions(ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
+sealed class ApiServerOptions(
+    ICallers? callers = null, IReadOnlyCollection<string>? names = null, Socket? local = null, IMembers? members = null,
     IForwarder? forwarder = null, IRemoteAuth? auth = null, Action<string>? audit = null, IOtherHosts? others = null)
 {
     public ICallers Callers { get; } = callers ?? new AnonymousCallers();

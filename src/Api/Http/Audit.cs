@@ -104,7 +104,14 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
             sinceEvent++;
             if (!(lastEventAt is { } at && clock.GetElapsedTime(at) < EventInterval))
             {
-                entry = PoolEvent.Of(EventKind.Refused, $"{context.Request.Method} {context.Request.Path}: {context.Features.Get<Reason>()?.Why ?? "the role does not allow it."}{(sinceEvent > 1 ? $" {sinceEvent - 1} others since the last such line." : "")}") with { By = Operators.CallerName(context) };
+                entry = PoolEvent.Of(
+                    EventKind.Refused,
+                    $"{context.Request.Method} {context.Request.Path}: "
+                    + $"{context.Features.Get<Reason>()?.Why ?? "the role does not allow it."}"
+                    + $"{(sinceEvent > 1 ? $" {sinceEvent - 1} others since the last such line." : "")}") with
+                    {
+                        By = Operators.CallerName(context),
+                    };
                 (lastEventAt, sinceEvent) = (clock.GetTimestamp(), 0);
             }
         }

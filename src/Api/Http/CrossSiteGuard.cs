@@ -36,15 +36,18 @@ sealed class CrossSiteGuard(IReadOnlyCollection<string> names)
     /// <summary>
     /// Allows links to the web UI, for example from a dashboard. The page itself contains no data, and loads it with same-origin requests.
     /// </summary>
-    static bool IsLinkToPage(HttpRequest request) => HttpMethods.IsGet(request.Method) && request.Path == "/" && request.Headers["Sec-Fetch-Dest"] == "document";
+    static bool IsLinkToPage(HttpRequest request) =>
+        HttpMethods.IsGet(request.Method) && request.Path == "/" && request.Headers["Sec-Fetch-Dest"] == "document";
 
     /// <remarks><c>none</c> means that the user typed the address.</remarks>
     static bool IsElsewhere(StringValues site) => site.Count > 0 && site.ToString() is not ("same-origin" or "none");
 
     static bool IsOwn(StringValues origin, HostString host) =>
-        Uri.TryCreate(origin.ToString(), UriKind.Absolute, out var page) && page.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase);
+        Uri.TryCreate(origin.ToString(), UriKind.Absolute, out var page)
+            && page.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase);
 
     /// <remarks>Every browser sends a Host header; old clients may not.</remarks>
     bool IsKnown(HostString host) => !host.HasValue || IPAddress.TryParse(host.Host, out _)
-        || host.Host.TrimEnd('.') is var name && (name.Equals("localhost", StringComparison.OrdinalIgnoreCase) || names.Contains(name, StringComparer.OrdinalIgnoreCase));
+        || host.Host.TrimEnd('.') is var name
+            && (name.Equals("localhost", StringComparison.OrdinalIgnoreCase) || names.Contains(name, StringComparer.OrdinalIgnoreCase));
 }

@@ -15,7 +15,8 @@ static class GuestTaskRoutes
         {
             // These need an admin: a move accesses the other pool as root, and a migration sends the guest's memory to a given address.
             Access.Require(http.HttpContext, work is GuestWork.Move or GuestWork.Migrate { Via: not null } ? Role.Admin : Role.Operator, work);
-            return ApiServer.Audited(node, http, $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
+            return ApiServer.Audited(node, http,
+                $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
         });
         app.MapGet("/v1/guest-tasks/{task}", Role.Viewer, (string task, double? wait) => Tasks().GetAsync(task, TaskRoutes.Wait(wait)));
         app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, (string task) => Tasks().Cancel(task));

@@ -25,5 +25,6 @@ static class PageCookie
         }
     }
 
-    static CookieOptions Options(TimeSpan? lifetime) => new() { HttpOnly = true, Secure = true, SameSite = SameSiteMode.Strict, Path = "/", MaxAge = lifetime };
+    static CookieOptions Options(TimeSpan? lifetime) =>
+        new() { HttpOnly = true, Secure = true, SameSite = SameSiteMode.Strict, Path = "/", MaxAge = lifetime };
 }

@@ -19,9 +19,13 @@ static class TransferRoutes
     public static void Map(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/uploads", Role.Operator, (UploadRequest request, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => ApiServer.Audited(node, http, $"volume import '{request.Volume?.Alias ?? request.Volume?.Volume}'", node.Transfers.BeginUploadAsync(request)), Created));
+            ApiServer.AtLeaderAsync(
+                node, http,
+                () => ApiServer.Audited(node, http, $"volume import '{request.Volume?.Alias ?? request.Volume?.Volume}'",
+                    node.Transfers.BeginUploadAsync(request)), Created));
         app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, (string volume, string? request, string? since, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => ApiServer.Audited(node, http, $"volume export '{volume}'", node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
+            ApiServer.AtLeaderAsync(node, http, () => ApiServer.Audited(
+                node, http, $"volume export '{volume}'", node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
         app.MapGet("/v1/transfers/{transfer}", Role.Mover, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Transfers.Get(transfer))));
         app.MapPost("/v1/transfers/{transfer}/finish", Role.Mover, (string transfer, HttpRequest http) =>

@@ -43,7 +43,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     {
         var (id, pool) = (tasks.Id(request), leading());
         var download = new Download(IdleLimit, clock) { Since = since };
-        return await BeginAsync(downloads, id, "download", reference, download, download.Opened, (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
+        return await BeginAsync(downloads, id, "download", reference, download, download.Opened,
+            (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
     }
 
     public async Task<DepartureReply> BeginDepartureAsync(DepartureRequest request)
@@ -63,7 +64,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             return new DepartureReply(request.From, Transfer: null, ExtentBytes: 0, Volumes: []);
         }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
-        await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => pool.LeaveVolumeAsync(request, id, mine, stop));
+        await BeginAsync(
+            departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => pool.LeaveVolumeAsync(request, id, mine, stop));
         // If this request joined a departure with the same id, that one may not be open yet.
         var open = Departure(id);
         await Task.WhenAny(open.Opened, tasks.EndOf(id));

@@ -20,7 +20,8 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
     public TaskStatus At(double share) => HasEnded || double.IsNaN(share) ? this : this with { Progress = Math.Max(Progress, Math.Clamp(share, 0, 1)) };
 
     /// <exception cref="Refusal">The task cannot be cancelled.</exception>
-    public TaskStatus Cancelling() => HasEnded ? this : WhyNotCancelled is null ? this with { State = "cancelling" } : throw Refusal.Conflict(WhyNotCancelled);
+    public TaskStatus Cancelling() =>
+        HasEnded ? this : WhyNotCancelled is null ? this with { State = "cancelling" } : throw Refusal.Conflict(WhyNotCancelled);
 
     /// <param name="result">The volume, or the reply to a deletion.</param>
     public TaskStatus Done(object result) => HasEnded ? this : this with { State = "done", Progress = 1, Result = result as VolumeReply, Deleted = result as DeleteVolumeReply };

@@ -92,7 +92,8 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
         RepeatAsync("this node", () => OwnInterval, AwaitHostsAsync, stop),
         RepeatAsync("the SPM", () => LeaderInterval, () => AskAsync(host => host.Role == "spm", stop), stop),
         RepeatAsync("other hosts", () => OthersInterval, () => AskAsync(host => host.Role != "spm", stop), stop),
-        RepeatAsync("the events", () => RecordsInterval, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
+        RepeatAsync(
+            "the events", () => RecordsInterval, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
         RepeatVolumesAsync(stop));
 
     async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
@@ -198,7 +199,8 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
             }
             catch (Exception silent) when (silent is Refusal or TimeoutException)
             {
-                answers[host.HostId] = new HostAnswer(null, silent is Refusal ? silent.Message : $"no answer within {ReadTimeout.TotalSeconds:0} s");
+                answers[host.HostId] = new HostAnswer(
+                    null, silent is Refusal ? silent.Message : $"no answer within {ReadTimeout.TotalSeconds:0} s");
             }
         });
     }
@@ -213,7 +215,8 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
         }
         finally
         {
-            var pause = Math.Clamp(clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds);
+            var pause = Math.Clamp(
+                clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds);
             volumesNext = clock.GetTimestamp() + (long)(pause * clock.TimestampFrequency);
         }
     }

@@ -7,7 +7,8 @@ static class PoolPicture
     /// <param name="troubles">What could not be read, and why.</param>
     public static void Draw(LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers, IReadOnlyDictionary<string, string> troubles)
     {
-        var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!).OrderBy(report => report.Status.HostId).ToList();
+        var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
+            .OrderBy(report => report.Status.HostId).ToList();
         var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
         rows.Put("node", new NodeRow(
             own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own),
@@ -15,8 +16,10 @@ static class PoolPicture
             own.Kind));
         rows.Put("warnings", WarningsOf(reports, troubles));
         rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
-        rows.Put("guests", reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
-            guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError, [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
+        rows.Put("guests",
+            reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
+            guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError,
+            [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         if (leader is not null)
@@ -30,8 +33,11 @@ static class PoolPicture
     /// <summary>Lists each distinct warning once, with the hosts that report it.</summary>
     static List<WarningRow> WarningsOf(List<HostReport> reports, IReadOnlyDictionary<string, string> troubles) =>
     [
-        .. reports.SelectMany(report => (report.Status.Ranked ?? [.. report.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))]).Select(warning => (warning, report.Status.Name)))
-            .GroupBy(entry => entry.warning, entry => entry.Name).Select(entry => new WarningRow(entry.Key.Text, entry.Key.Level, [.. entry.Distinct()])),
+        .. reports.SelectMany(
+            report => (report.Status.Ranked ?? [.. report.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))])
+                .Select(warning => (warning, report.Status.Name)))
+            .GroupBy(entry => entry.warning, entry => entry.Name)
+            .Select(entry => new WarningRow(entry.Key.Text, entry.Key.Level, [.. entry.Distinct()])),
         .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow(
             $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
     ];

@@ -33,7 +33,8 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
                         "Revoke it first with 'spm access remove', or choose another name.");
             }
         }
-        var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant)).Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsExpiredOrRevoked(now) != false)
+        var (free, before) = grants.Select((grant, at) => (Number: at + 1, grant))
+            .Where(one => !one.grant.IsUnreadable && one.grant.Copies.Newest?.IsExpiredOrRevoked(now) != false)
             // Reuse a number only as a last resort, so that an old token in a log is not confused with a new grant.
             .OrderBy(one => one.grant.Copies.Newest?.Sequence ?? 0).Select(one => (one.Number, one.grant.Copies)).FirstOrDefault();
         if (free == 0)
@@ -41,7 +42,8 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
             throw Refusal.NoSpace(
                 $"the pool has reached its limit of {GrantRecord.Most} grants. Revoke some; 'spm access list' shows them.");
         }
-        var made = new GrantRecord(controlArea.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
+        var made = new GrantRecord(
+            controlArea.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
         if (made.Problem() is { } problem)
         {
             throw Refusal.Invalid($"access for '{asked.Name}' cannot be stored: {problem}.");
@@ -55,7 +57,8 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
         var (now, name) = (wallClock.GetUtcNow(), asked.Name.Trim());
         foreach (var (copies, _) in await store.ReadGrantsAsync())
         {
-            if (copies.Newest is { } there && !there.IsExpiredOrRevoked(now) && there.Name == name && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
+            if (copies.Newest is { } there && !there.IsExpiredOrRevoked(now) && there.Name == name
+                && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
             {
                 await store.WriteAsync(fence, there.Number, copies, sequence => there with { Sequence = sequence, Role = null });
                 return GrantList.Describe(there, null);

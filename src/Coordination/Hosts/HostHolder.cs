@@ -13,5 +13,6 @@ sealed record HostHolder(int HostId, RecordError Error, LeaderRecord? Lease)
 
     /// <summary>True if the host id was not renewed, released or reacquired between the two reads.</summary>
     public bool IsUnchanged(HostHolder now) =>
-        IsReadable && now.IsReadable && HostId == now.HostId && Lease!.OwnerGeneration == now.Lease!.OwnerGeneration && Lease.Timestamp == now.Lease.Timestamp;
+        IsReadable && now.IsReadable && HostId == now.HostId && Lease!.OwnerGeneration == now.Lease!.OwnerGeneration
+            && Lease.Timestamp == now.Lease.Timestamp;
 }

@@ -68,7 +68,8 @@ sealed class HostRecordStore(IControlArea controlArea)
                 }
                 if (lastPairs[i] is null)
                 {
-                    lastPairs[i] = HostRecordPair.Read(lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), controlArea.Superblock.Pool, i + 1);
+                    lastPairs[i] = HostRecordPair.Read(
+                        lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), controlArea.Superblock.Pool, i + 1);
                     changed = true;
                 }
             }

@@ -25,13 +25,16 @@ sealed class HostUse(IHostIds controlArea, Guid domain, TimeProvider bootClock)
         {
             if (await watch.FindLivingAsync(unconfirmed, stop) is { } living)
             {
-                throw Refusal.Conflict($"{controlArea.Path}: {what}: {living.Name} of domain {domain} is in use, or its state is unknown. Stop that node first.");
+                throw Refusal.Conflict(
+                    $"{controlArea.Path}: {what}: {living.Name} of domain {domain} is in use, or its state is unknown. "
+                    + "Stop that node first.");
             }
         }
         else if (unconfirmed is [var first, ..])
         {
             throw Refusal.Conflict(
-                $"{controlArea.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait for that command to finish. " +
+                $"{controlArea.Path}: {what}: {first.Name} is held in domain {domain}. Stop that node, or wait for that command to finish. "
+                    +
                 $"{(mayWait ? "If it crashed, --wait continues once it is proven dead" : "If it crashed, start it again and stop it")}.");
         }
         dead = held;
@@ -46,7 +49,8 @@ sealed class HostUse(IHostIds controlArea, Guid domain, TimeProvider bootClock)
     /// <exception cref="Refusal">A host has joined in the meantime.</exception>
     public async Task RefuseNewcomersAsync(string what, int own)
     {
-        if ((await watch.HeldAsync()).FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsUnchanged(now))) is { } newcomer)
+        if ((await watch.HeldAsync())
+            .FirstOrDefault(now => now.HostId != own && !dead.Any(known => known.IsUnchanged(now))) is { } newcomer)
         {
             throw Refusal.Conflict($"{controlArea.Path}: {what}: {newcomer.Name} joined the pool in the meantime. Stop that node first.");
         }

@@ -51,7 +51,8 @@ sealed class HostWatch(IHostIds controlArea, TimeProvider bootClock)
             var now = (await HeldAsync()).ToDictionary(holder => holder.HostId);
             foreach (var (id, seen) in watching.ToList())
             {
-                if (!now.TryGetValue(id, out var holder) || holder is { IsReadable: true } && holder.Lease!.OwnerGeneration != seen.Lease!.OwnerGeneration)
+                if (!now.TryGetValue(id, out var holder)
+                    || holder is { IsReadable: true } && holder.Lease!.OwnerGeneration != seen.Lease!.OwnerGeneration)
                 {
                     watching.Remove(id); // That generation has ended. A new generation is not monitored.
                 }

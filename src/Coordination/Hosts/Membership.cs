@@ -6,7 +6,8 @@ namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>This process's host id: acquires and releases it, owns its renewal loop, and publishes its records on the LUN.</summary>
 sealed class Membership(
-    IControlArea controlArea, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice, ILeaseObserver? observer = null,
+    IControlArea controlArea, HostIdentity identity, LeaseTiming timing, TimeProvider bootClock, IChoice choice,
+    ILeaseObserver? observer = null,
     DeadlineEnforcer? guard = null)
 {
     readonly HostRecordStore records = new(controlArea);
@@ -67,11 +68,13 @@ sealed class Membership(
             : ownership.RequireAvailableAsync(isRejoin: hasRecord));
         // R8: reuse the keeper across rejoins, because it tracks the in-flight writes of earlier generations.
         Keeper ??= new LeaseKeeper(
-            controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice, WatchdogTimeoutOf, Guard)
+            controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice,
+            WatchdogTimeoutOf, Guard)
         {
             RenewalVeto = Guard.Objection,
             // R30: require the same boot. After a reboot, the sector could belong to the machine that this one was cloned from.
-            IsOwnGeneration = generation => RecordOf(identity.HostId, generation) is { } previous && (previous.MachineId, previous.BootId) == (identity.MachineId, identity.BootId),
+            IsOwnGeneration = generation => RecordOf(identity.HostId, generation) is { } previous
+                && (previous.MachineId, previous.BootId) == (identity.MachineId, identity.BootId),
         };
         isLeaving = false;
         SpmLease ??= LeaseAt(controlArea.Leases, controlArea.SpmLeaseOffset, IControlArea.SpmResource);
@@ -111,7 +114,8 @@ sealed class Membership(
     /// that version, because other hosts may have seen it as free.
     /// </remarks>
     public ResourceLease LeaseAt(ILeaseArea area, long offsetBytes, string name) => leases.GetOrAdd(
-        (area, offsetBytes, name), at => new(at.Area, at.OffsetBytes, controlArea.Geometry, controlArea.Lockspace, at.Name, Keeper!, bootClock, choice));
+        (area, offsetBytes, name),
+        at => new(at.Area, at.OffsetBytes, controlArea.Geometry, controlArea.Lockspace, at.Name, Keeper!, bootClock, choice));
 
     /// <summary>
     /// R8: releases the host id after every write issued under it has completed. The caller must have closed the volumes.
@@ -335,7 +339,9 @@ sealed class Membership(
         if (await controlArea.ReadTimingAsync() is { } now && now != controlArea.Timing)
         {
             throw Refusal.Conflict(
-                $"the pool's timeouts were changed to {now.IoTimeout.TotalSeconds:0} s and {now.WatchdogTimeout.TotalSeconds:0} s (io, watchdog); this node uses {controlArea.Timing.IoTimeout.TotalSeconds:0} s and {controlArea.Timing.WatchdogTimeout.TotalSeconds:0} s. Restart it and every other node of the pool.");
+                $"the pool's timeouts were changed to {now.IoTimeout.TotalSeconds:0} s and {now.WatchdogTimeout.TotalSeconds:0} s (io, "
+                + $"watchdog); this node uses {controlArea.Timing.IoTimeout.TotalSeconds:0} s and "
+                + $"{controlArea.Timing.WatchdogTimeout.TotalSeconds:0} s. Restart it and every other node of the pool.");
         }
     }
 
@@ -383,6 +389,8 @@ sealed class Membership(
     }
 
     HostRecord Describe(ulong sequence) => new(
-        controlArea.Superblock.Pool, identity.HostId, Generation, sequence, identity.MachineId, identity.BootId, identity.Name, identity.Url, identity.Build,
-        Guard.Kind, (int)timing.WatchdogTimeout.TotalSeconds, (int)timing.IoTimeout.TotalSeconds, preferences.Preference, preferences.Maintenance);
+        controlArea.Superblock.Pool, identity.HostId, Generation, sequence, identity.MachineId, identity.BootId, identity.Name,
+        identity.Url, identity.Build,
+        Guard.Kind, (int)timing.WatchdogTimeout.TotalSeconds, (int)timing.IoTimeout.TotalSeconds, preferences.Preference,
+        preferences.Maintenance);
 }

@@ -10,7 +10,8 @@ static class HeldLeases
         var hosts = await LeaseDump.HostsAsync(controlArea.Ids, controlArea.Geometry);
         var spm = await LeaseDump.ResourceAsync(controlArea.Leases, controlArea.SpmLeaseOffset, controlArea.Geometry);
         return new HeldLeasesReply(
-            controlArea.Lockspace, [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
+            controlArea.Lockspace,
+            [.. hosts.Where(host => host.Error != RecordError.None || host.Record is { OwnerId: > 0 }).Select(Describe)],
             IControlArea.SpmResource, Word(spm.LeaderError), spm.Leader?.OwnerId, spm.Leader?.OwnerGeneration, spm.Leader?.LeaseVersion,
             spm.Leader?.Timestamp);
     }

@@ -43,7 +43,8 @@ sealed class LeaseCreation(IControlArea controlArea, PoolFence fence, TimeProvid
     {
         var index = await new LeaseDirectory(controlArea).IndexAsync();
         if (index[number].Record?.Name != name
-            || (await LeaseProbe.AtAsync(controlArea, controlArea.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number))).Fact != LeaseFact.None)
+            || (await LeaseProbe.AtAsync(controlArea, controlArea.ExternalLeases, XleasesLayout.LeaseOffsetBytes(number)))
+                .Fact != LeaseFact.None)
         {
             return false;
         }
@@ -110,7 +111,8 @@ sealed class LeaseCreation(IControlArea controlArea, PoolFence fence, TimeProvid
             var offset = XleasesLayout.LeaseOffsetBytes(number);
             await controlArea.ExternalLeases.ReadAsync(offset, sector);
             var error = LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader);
-            if (error is RecordError.WrongMagic or RecordError.Cleared || (error == RecordError.None && !leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace))))
+            if (error is RecordError.WrongMagic or RecordError.Cleared
+                || (error == RecordError.None && !leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace))))
             {
                 continue;
             }

@@ -146,7 +146,8 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         }
     }
 
-    static Memory<byte> Remainder(Memory<byte> wanted, int readBytes) => readBytes > 0 ? wanted[readBytes..] : throw new EndOfStreamException();
+    static Memory<byte> Remainder(Memory<byte> wanted, int readBytes) =>
+        readBytes > 0 ? wanted[readBytes..] : throw new EndOfStreamException();
 
     async Task HandleAsync(NbdRequest request, NbdError error, IMemoryOwner<byte>? buffer, Memory<byte> data, NbdReplies replies)
     {

@@ -31,7 +31,8 @@ public static class EventRing
         ((HasClearance(end) ? end : NextSegment(end)) + (1 + (int)(epoch % Places)) * LargestBlockBytes) % SizeBytes;
 
     /// <returns>Where a block goes that follows another one of its epoch.</returns>
-    public static int OffsetAfter(int end, int blockBytes) => end + blockBytes <= NextSegment(end) ? end % SizeBytes : NextSegment(end) % SizeBytes;
+    public static int OffsetAfter(int end, int blockBytes) =>
+        end + blockBytes <= NextSegment(end) ? end % SizeBytes : NextSegment(end) % SizeBytes;
 
     /// <summary>The ranges in which the next block can appear, whichever epoch writes it. Polling them detects new events.</summary>
     public static IEnumerable<(int OffsetBytes, int LengthBytes)> NextBlockRanges(int end)

@@ -36,7 +36,8 @@ public static class FileCatalogue
             .GroupBy(place => place.Name)
             .OrderBy(volume => volume.Key, StringComparer.Ordinal)
             .Select(volume => Join(domain, volume.Key, [.. volume])).ToList();
-        return volumes.TrueForAll(volume => volume.Info.Slot is not null) ? [.. volumes] : [.. WithGuessedParents(volumes).OrderBy(volume => volume.Info.Name, StringComparer.Ordinal)];
+        return volumes.TrueForAll(volume => volume.Info.Slot is not null)
+            ? [.. volumes] : [.. WithGuessedParents(volumes).OrderBy(volume => volume.Info.Name, StringComparer.Ordinal)];
     }
 
     /// <summary>Accepts only oVirt's spelling of a UUID (lowercase, with hyphens). A file with another spelling is not ours.</summary>

@@ -13,7 +13,8 @@ public readonly record struct SegmentSummary(int Index, SegmentHeader? Header, R
 /// <param name="Damage">The corruption found while reading.</param>
 /// <param name="Before">The preceding segment of the same epoch, used only for its commits.</param>
 public sealed record JournalReading(
-    ImmutableArray<SegmentSummary> Segments, JournalLog? Log, bool LastHappened, ImmutableArray<JournalDamage> Damage, JournalLog? Before = null)
+    ImmutableArray<SegmentSummary> Segments, JournalLog? Log, bool LastHappened, ImmutableArray<JournalDamage> Damage,
+    JournalLog? Before = null)
 {
     private const ulong StartPositions = 4;
 
@@ -85,7 +86,8 @@ public sealed record JournalReading(
     /// the text again.
     /// </remarks>
     public static async ValueTask<JournalReading> ReadAsync(
-        JournalGeometry geometry, ImmutableArray<SegmentSummary> segments, Func<int, ValueTask<ReadOnlyMemory<byte>>> read, Func<JournalBlock, bool> happened)
+        JournalGeometry geometry, ImmutableArray<SegmentSummary> segments, Func<int, ValueTask<ReadOnlyMemory<byte>>> read,
+        Func<JournalBlock, bool> happened)
     {
         var damage = segments.Where(s => s.Error is not (RecordError.None or RecordError.Empty)).Select(s => new JournalDamage(s.Index, 0, s.Error)).ToList();
         var candidates = segments.Select(segment => segment.Header).OfType<SegmentHeader>()

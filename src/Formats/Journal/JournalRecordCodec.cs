@@ -62,7 +62,8 @@ internal static class JournalRecordCodec
         {
             case JournalRecord.Begun begun:
                 to.U64(begun.Operation).U16((ushort)begun.Kind).U16(begun.Request is { } by ? (ushort)by.Host : None).U32(0)
-                    .Uuid(begun.Request?.Instance ?? Guid.Empty).U64(begun.Request?.Counter ?? 0).Uuid(begun.Volume).I64(begun.FromBytes).I64(begun.ToBytes);
+                    .Uuid(begun.Request?.Instance ?? Guid.Empty).U64(begun.Request?.Counter ?? 0).Uuid(begun.Volume).I64(begun.FromBytes)
+                    .I64(begun.ToBytes);
                 return 1;
             case JournalRecord.Ended ended:
                 to.U64(ended.Operation).U16((ushort)ended.Outcome);

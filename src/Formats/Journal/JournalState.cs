@@ -35,7 +35,8 @@ public sealed class JournalState
     public JournalRecord.Answered? Find(RequestId request) => _answers.GetValueOrDefault(request);
 
     /// <summary>R24: whether the id is so old that its reply may have been discarded.</summary>
-    public bool IsForgotten(RequestId request) => _clients.TryGetValue(request.Client, out var client) && request.Counter <= client.ForgottenTo;
+    public bool IsForgotten(RequestId request) =>
+        _clients.TryGetValue(request.Client, out var client) && request.Counter <= client.ForgottenTo;
 
     public void Apply(JournalRecord record)
     {
@@ -66,7 +67,8 @@ public sealed class JournalState
     /// <summary>Returns a checkpoint: records that rebuild this state when applied to an empty one.</summary>
     public ImmutableArray<JournalRecord> ToRecords() =>
     [
-        .. _clientOrder.Where(client => _clients[client].ForgottenTo > 0).Select(client => new JournalRecord.Forgotten(client.Host, client.Instance, _clients[client].ForgottenTo)),
+        .. _clientOrder.Where(client => _clients[client].ForgottenTo > 0)
+            .Select(client => new JournalRecord.Forgotten(client.Host, client.Instance, _clients[client].ForgottenTo)),
         .. _open.Values,
         .. Kept,
     ];

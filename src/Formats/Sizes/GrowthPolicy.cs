@@ -86,7 +86,8 @@ public sealed record GrowthPolicy(
         var computed = Compute(bytesPerSecond, latency, headroomBytes);
 
         // Saturating: a corrupt image may report having written at any offset, and its size must not wrap round to a small one.
-        var wanted = Math.Max(Add(sizeBytes, computed.ChunkBytes), writtenBytes > 0 ? Add(Add(writtenBytes, computed.WatermarkBytes), ExtentBytes) : 0);
+        var wanted = Math.Max(
+            Add(sizeBytes, computed.ChunkBytes), writtenBytes > 0 ? Add(Add(writtenBytes, computed.WatermarkBytes), ExtentBytes) : 0);
         var limit = Math.Max(sizeBytes, Math.Min(maximumBytes, CowSizes.LargestCapacityBytes));
         var target = wanted >= limit ? limit : Math.Min(CowSizes.RoundUp(wanted, ExtentBytes), limit);
         return new GrowthStep(target, Threshold(target, maximumBytes, computed.WatermarkBytes));

@@ -111,7 +111,8 @@ public sealed record MemberRecord(
         var flags = BinaryPrimitives.ReadUInt32LittleEndian(sector[68..]);
         var parsed = new MemberRecord(
             pool, host, BinaryPrimitives.ReadUInt64LittleEndian(sector[24..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]),
-            SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), usableAddress, port, sector[140], state == Closed,
+            SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), usableAddress, port, sector[140],
+            state == Closed,
             SectorSeal.IsZero(next) ? "" : Convert.ToHexString(next), (flags & TlsFlag) != 0, (flags & NoPlainFlag) != 0,
             (flags & SparesFlag) != 0, (flags & StorageChangesFlag) != 0);
         if (parsed.Problem() is not null)

@@ -16,7 +16,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <param name="RaisedUntil">
 /// The Unix time at which a raised timeout expires, or 0. It is advisory, so the hosts' wall clocks need not agree.
 /// </param>
-public sealed record TermRecord(Guid Pool, ulong Epoch, bool IsOpen, int TimeoutSeconds = TermRecord.MinTimeoutSeconds, long RaisedUntil = 0)
+public sealed record TermRecord(
+    Guid Pool, ulong Epoch, bool IsOpen, int TimeoutSeconds = TermRecord.MinTimeoutSeconds, long RaisedUntil = 0)
 {
     public const int MinTimeoutSeconds = 3, MaxTimeoutSeconds = 24;
 

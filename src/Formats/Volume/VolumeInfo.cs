@@ -35,7 +35,8 @@ public sealed record VolumeInfo(
     /// Like <see cref="IsUsable"/>, for a guest that already uses the volume. It tolerates the half-merged tag, which an earlier release
     /// leaves behind after completing a merge.
     /// </summary>
-    public bool MayStayActive => Tags.IsUsable && Slot is { Legality: VolumeLegality.Legal } && Problems.All(problem => !PreventsUse(problem.Kind));
+    public bool MayStayActive =>
+        Tags.IsUsable && Slot is { Legality: VolumeLegality.Legal } && Problems.All(problem => !PreventsUse(problem.Kind));
 
     /// <summary>Why the volume is consistent only when read through its child; null if it can be used alone.</summary>
     public string? WhyNotAlone => Tags.PartOf is { } volume

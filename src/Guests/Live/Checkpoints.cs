@@ -45,7 +45,9 @@ static class Checkpoints
     /// <param name="chain">The images that QEMU has open, from the top down.</param>
     public static Task GatherAsync(GuestOrders orders, IReadOnlyList<OpenImage> chain) =>
         chain is [var top, var below, ..] && top.Node.StartsWith("libvirt-", StringComparison.Ordinal) && top.Bitmaps.Count > 0
-            ? orders.TransactAsync(Carry(below with { Bitmaps = [.. below.Bitmaps.Where(old => top.Bitmaps.Any(bitmap => bitmap.Name == old.Name && bitmap.IsComplete))] }, top))
+            ? orders.TransactAsync(
+                Carry(below with { Bitmaps = [.. below.Bitmaps.Where(
+                    old => top.Bitmaps.Any(bitmap => bitmap.Name == old.Name && bitmap.IsComplete))] }, top))
             : Task.CompletedTask;
 
     public static QmpAction Merge(OpenImage from, string name, string node, string target) =>
@@ -58,7 +60,8 @@ static class Checkpoints
     public static async Task HandOverAsync(GuestOrders orders, OpenImage from, OpenImage to)
     {
         // The target's own checkpoints have marked all copied data as dirty, so they are replaced.
-        bool IsStale(DirtyBitmap there) => Checkpoint.Of(there) is not null || !there.IsComplete && from.Bitmaps.Any(bitmap => bitmap.Name == there.Name && bitmap.IsComplete);
+        bool IsStale(DirtyBitmap there) => Checkpoint.Of(there) is not null
+            || !there.IsComplete && from.Bitmaps.Any(bitmap => bitmap.Name == there.Name && bitmap.IsComplete);
         await RemoveAsync(orders, to, IsStale);
         await orders.TransactAsync(Carry(from, to with { Bitmaps = [.. to.Bitmaps.Where(there => !IsStale(there))] }));
     }

@@ -77,7 +77,8 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
     }
 
     public TaskReply Reply() => Ended.IsCompleted ? Ended.Result
-        : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true, Guest: Status);
+        : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true,
+            Guest: Status);
 
     public void End(VolumeReply? result, Refusal? why)
     {

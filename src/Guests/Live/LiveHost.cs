@@ -76,7 +76,8 @@ sealed record LiveHost(
     {
         Ending.ThrowIfCancellationRequested();
         DiagnosticLog.Tasks.Debug($"{(isDecided ? "recording" : "clearing")} the commit decision");
-        return decisions.ChangeAsync(Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
+        return decisions.ChangeAsync(
+            Id, Membership.Generation, all => isDecided ? all.Union([task.Operation]) : all.Except([task.Operation]));
     }
 
     /// <summary>
@@ -88,7 +89,8 @@ sealed record LiveHost(
         var all = await Volumes.ReadAsync();
         var open = all.Where(volume => volume.Mark?.Host == Id).Select(volume => volume.Mark!.Operation).ToHashSet();
         var isSure = !all.Any(volume => volume.Has(VolumeProblemKind.UnreadableSlot));
-        await decisions.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)), mayBeLost: isSure && open.Count == 0);
+        await decisions.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)),
+            mayBeLost: isSure && open.Count == 0);
     }
 
     /// <summary>Fails if a live host has not announced support for marks, because it could activate a marked volume.</summary>

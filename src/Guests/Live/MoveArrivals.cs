@@ -22,7 +22,8 @@ sealed class MoveArrivals(LiveHost host)
 
     /// <summary>Returns the task for an arrival, creating it if necessary, as for a mark found after a restart.</summary>
     public GuestTask Adopt(string id, Guid volume) =>
-        open.GetOrAdd(id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { PolledAt = host.Clock.GetTimestamp() });
+        open.GetOrAdd(
+            id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { PolledAt = host.Clock.GetTimestamp() });
 
     public async Task<PeerReply> ReceiveAsync(PeerStep.Receive asked)
     {
@@ -46,7 +47,8 @@ sealed class MoveArrivals(LiveHost host)
         return new PeerReply(layers[0].Path, layers[0].IsDevice, layers[0].IsFile, Below: layers[1..]);
     }
 
-    public Task KeepAsync(string id) => SerializedAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
+    public Task KeepAsync(string id) =>
+        SerializedAsync(() => open.TryGetValue(id, out var task) && !task.IsCancelled && host.Find(task.Note.Disks[0]) is not null
         ? host.DecideAsync(task, true) : throw Refusal.Conflict("the target of the move is no longer active."));
 
     public async Task ConcludeAsync(string id, bool hasMoved)

@@ -5,11 +5,13 @@ static class Quiescence
 {
     const int MaxThawAttempts = 30;
 
-    public static string Checked(string? mode) => (mode ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
+    public static string Checked(string? mode) =>
+        (mode ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
         : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
 
     /// <param name="last">Runs after the freeze, immediately before <paramref name="moment"/>.</param>
-    public static async Task RunAsync(LiveHost host, GuestTask task, IGuestControl control, string mode, Func<Task> moment, Func<Task>? last = null)
+    public static async Task RunAsync(
+        LiveHost host, GuestTask task, IGuestControl control, string mode, Func<Task> moment, Func<Task>? last = null)
     {
         try
         {
@@ -19,7 +21,10 @@ static class Quiescence
             await (last?.Invoke() ?? Task.CompletedTask);
             var began = host.Clock.GetTimestamp();
             await moment();
-            task.Status = task.Status with { Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
+            task.Status = task.Status with
+            {
+                Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1),
+            };
         }
         finally
         {
@@ -74,7 +79,8 @@ static class Quiescence
         catch (Exception failed) when (failed is IOException or Refusal)
         {
             task.SaveBestEffort(task.Note with { MustThaw = failed is IOException });
-            return mode == "must" ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
+            return mode == "must"
+                ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
         }
     }
 }

@@ -18,7 +18,9 @@ namespace OvirtSpm.Leases.HostId;
 /// <param name="isOwnGeneration">
 /// R30: whether a generation held under our name belonged to a process of this machine that has exited. If null, that is assumed.
 /// </param>
-/// <param name="isRestart">R33: this process has not held the host id before, and <paramref name="isOwnGeneration"/> checks the boot.</param>
+/// <param name="isRestart">
+/// R33: this process has not held the host id before, and <paramref name="isOwnGeneration"/> checks the boot.
+/// </param>
 internal sealed class HostIdJoin(
     LeaseName hostName, int hostId, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf,
     Func<ulong, bool>? isOwnGeneration = null, bool isRestart = false)
@@ -65,7 +67,8 @@ internal sealed class HostIdJoin(
                 ? ", and has the same name as this host: a cloned host needs its own /etc/machine-id" : ""));
         }
 
-        var dead = isOurName ? LeaseTiming.CloneWatchTime(OnDiskTimeout(now)) : timing.DeadAfter(OnDiskTimeout(now), watchdogTimeoutOf(hostId, now.OwnerGeneration));
+        var dead = isOurName ? LeaseTiming.CloneWatchTime(OnDiskTimeout(now))
+            : timing.DeadAfter(OnDiskTimeout(now), watchdogTimeoutOf(hostId, now.OwnerGeneration));
         var proven = askedAt - seenAt;
         if (proven > dead)
         {

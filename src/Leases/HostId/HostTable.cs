@@ -89,7 +89,8 @@ public sealed class HostTable
             if (known is null || !bytes.SequenceEqual(SeenBytes(id)))
             {
                 bytes.CopyTo(SeenBytes(id));
-                var now = known is null && IsLike(id - 1, bytes, answeredAt) ? Observation(id - 1)! : Changed(id, bytes, known, askedAt, answeredAt);
+                var now = known is null && IsLike(id - 1, bytes, answeredAt)
+                    ? Observation(id - 1)! : Changed(id, bytes, known, askedAt, answeredAt);
                 Volatile.Write(ref observations[id], now);
                 SetUsed(id, IsUsed(now));
             }
@@ -131,7 +132,8 @@ public sealed class HostTable
         var sameGeneration = known is { Error: RecordError.None, Record: { } before } && error == RecordError.None
             && before.OwnerId == record!.OwnerId && before.OwnerGeneration == record.OwnerGeneration;
         return new HostObservation(
-            record ?? known?.Record, error, known?.FirstRead ?? answeredAt, askedAt, answeredAt, sameGeneration ? known!.GenerationSince : answeredAt);
+            record ?? known?.Record, error, known?.FirstRead ?? answeredAt, askedAt, answeredAt,
+            sameGeneration ? known!.GenerationSince : answeredAt);
     }
 
     private HostState StateOf(int id, HostObservation seen)

@@ -23,7 +23,8 @@ internal sealed class OwnerWatch
     private TimeSpan unchangedSince;
 
     /// <param name="observed">The host table's entry for the host id, if any.</param>
-    public OwnerWatch(int hostId, ulong generation, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, HostObservation? observed)
+    public OwnerWatch(
+        int hostId, ulong generation, LeaseTiming timing, Func<int, ulong, TimeSpan?> watchdogTimeoutOf, HostObservation? observed)
     {
         (this.hostId, this.generation, this.timing, this.watchdogTimeoutOf) = (hostId, generation, timing, watchdogTimeoutOf);
         if (observed is { Error: RecordError.None, Record: { } record })

@@ -34,7 +34,8 @@ public sealed partial class ResourceLease
         if (deposed is not { } known || (known.Host, known.Generation) != (host, generation))
         {
             deposed = known =
-                (host, generation, new OwnerWatch(host, generation, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Observation(host)));
+                (host, generation, new OwnerWatch(
+                    host, generation, keeper.Timing, keeper.WatchdogTimeoutOf, keeper.Hosts.Observation(host)));
         }
 
         var askedAt = clock.Now;

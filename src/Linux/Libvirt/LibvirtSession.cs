@@ -21,7 +21,8 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => domain.Events.ReadAllAsync(stop);
 
-    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) => await CallAsync(() => ReadBlockState(last), stop);
+    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) =>
+        await CallAsync(() => ReadBlockState(last), stop);
 
     public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) => CallAsync(() =>
     {

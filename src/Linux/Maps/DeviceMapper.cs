@@ -101,8 +101,10 @@ sealed class DeviceMapper : IDeviceMapper
     public (string Name, string Table, string Status)? StatusOf(string uuid)
     {
         var problem = $"map {uuid} cannot be queried";
-        return Query(TableStatus, "", uuid, DeviceMapperMessage.StatusTable, problem) is { } table && DeviceMapperMessage.Targets(table) is [var loaded]
-            && Query(TableStatus, "", uuid, DeviceMapperMessage.NoFlush, problem) is { } status && DeviceMapperMessage.Targets(status) is [var now]
+        return Query(TableStatus, "", uuid, DeviceMapperMessage.StatusTable, problem) is { } table
+            && DeviceMapperMessage.Targets(table) is [var loaded]
+            && Query(TableStatus, "", uuid, DeviceMapperMessage.NoFlush, problem) is { } status
+            && DeviceMapperMessage.Targets(status) is [var now]
             ? (DeviceMapperMessage.State(table, []).Name, loaded.Parameters, now.Parameters)
             : null;
     }

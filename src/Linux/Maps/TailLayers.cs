@@ -22,7 +22,8 @@ internal static class TailLayers
     public static MapIdentity HoldOf(MapIdentity volume, int number) => Layer(volume, string.Create(CultureInfo.InvariantCulture, $"{Hold}{number}"));
 
     /// <summary>Whether the UUID is that of a guest, gate or hold map of any volume.</summary>
-    public static bool IsLayer(string uuid) => uuid.StartsWith("LVM-", StringComparison.Ordinal) && uuid.Contains(Guest, StringComparison.Ordinal);
+    public static bool IsLayer(string uuid) =>
+        uuid.StartsWith("LVM-", StringComparison.Ordinal) && uuid.Contains(Guest, StringComparison.Ordinal);
 
     public static bool IsOf(string volumeUuid, string uuid) => uuid.StartsWith(volumeUuid + Guest, StringComparison.Ordinal);
 

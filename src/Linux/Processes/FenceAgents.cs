@@ -66,7 +66,8 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             return (process.ExitCode, await output.AllAsync(clock, TimeSpan.FromSeconds(5)));
         }
         // Agents echo options that they do not know, so a misspelled name must not expose its value either.
-        var redacted = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name)).OrderByDescending(one => one.Value.Length)
+        var redacted = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name))
+            .OrderByDescending(one => one.Value.Length)
             .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
                 text.Replace(one.Value, "***", StringComparison.Ordinal));
         var last = redacted.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);

@@ -14,7 +14,8 @@ static class ProcessRunner
     /// <param name="keepInputOpen">Keeps the child's standard input open for the caller to write to.</param>
     /// <exception cref="Win32Exception">The program cannot be started, and <paramref name="failure"/> is null.</exception>
     public static Process Start(
-        string[] command, Func<string, string>? failure, string directory = "", (string, string?)[]? environment = null, bool keepInputOpen = false)
+        string[] command, Func<string, string>? failure, string directory = "", (string, string?)[]? environment = null,
+        bool keepInputOpen = false)
     {
         var start = new ProcessStartInfo(command[0], command[1..])
         {

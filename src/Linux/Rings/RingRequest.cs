@@ -4,9 +4,11 @@ namespace OvirtSpm.Linux.Rings;
 
 /// <summary>Executes a <see cref="DeviceRequest"/> through an io_uring; <see cref="DeviceCalls"/> is the blocking equivalent.</summary>
 /// <param name="finish">Called once when the request has completed, with the error or null.</param>
-sealed class RingRequest(Ring ring, InFlightLimiter limiter, int descriptor, DirectBlockDevice device, DeviceRequest request, Action<DeviceRequest, Exception?> finish) : IRingCall
+sealed class RingRequest(Ring ring, InFlightLimiter limiter, int descriptor, DirectBlockDevice device, DeviceRequest request,
+    Action<DeviceRequest, Exception?> finish) : IRingCall
 {
-    public static bool Supports(DeviceVerb verb) => verb is DeviceVerb.Read or DeviceVerb.Write or DeviceVerb.WriteDurable or DeviceVerb.Flush;
+    public static bool Supports(DeviceVerb verb) =>
+        verb is DeviceVerb.Read or DeviceVerb.Write or DeviceVerb.WriteDurable or DeviceVerb.Flush;
 
     /// <summary>Must be called on the ring's thread.</summary>
     public void Begin()

@@ -93,7 +93,8 @@ public sealed partial class VolumeGroupDraft
             return new EditOutcome.NoSpace(
                 extents, placement is { } at ? given.AllocatableAt(at.PvIndex, at.StartExtent) : given.AllocatableExtents);
         }
-        var volume = NewLinearVolume.Create(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
+        var volume = NewLinearVolume.Create(
+            From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
         ids = ids!.Add(id);
         free = alsoSeen is null ? after : after.Offering(Offered(null));
         nextOrdinal++;

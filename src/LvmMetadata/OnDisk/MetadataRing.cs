@@ -56,7 +56,8 @@ public readonly record struct MetadataRing
         if (live is not { IsEmpty: false, IsIgnored: false } text)
         {
             // R4: a predecessor that also found no text would write at the start of the ring.
-            return takeover is { } number ? PlaceForEpoch(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
+            return takeover is { } number
+                ? PlaceForEpoch(number, needed, [new RingPiece(MdaHeader.Bytes, FirstBytes + MaxTextBytes)], spared)
                 : Fits(FirstBytes, needed, spared) ? FirstBytes : null;
         }
         Span<RingPiece> taken = stackalloc RingPiece[4 + spared.Length];

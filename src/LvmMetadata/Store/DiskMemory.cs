@@ -41,5 +41,6 @@ internal static class DiskMemory
     }
 
     private static Stack<Memory<byte>> Kept(int size) =>
-        (kept ??= new Stack<Memory<byte>>?[System.Numerics.BitOperations.Log2(MaxPooledBytes / Page) + 1])[System.Numerics.BitOperations.Log2((uint)(size / Page))] ??= new();
+        (kept ??= new Stack<Memory<byte>>?[System.Numerics.BitOperations.Log2(MaxPooledBytes / Page)
+            + 1])[System.Numerics.BitOperations.Log2((uint)(size / Page))] ??= new();
 }

@@ -53,7 +53,8 @@ public sealed class GrownPhysicalVolume
                 $"{pv.Name} has {size} bytes, but its extents end at {end}: " +
                 $"{(end - size + extentSizeBytes - 1) / extentSizeBytes} extents are missing. Restore its previous size");
         }
-        if (PvLayout.For(size, pv.SectorSize, options, out _) is not { Second: { } second } layout || layout.ExtentCount <= known.ExtentCount)
+        if (PvLayout.For(size, pv.SectorSize, options, out _) is not { Second: { } second } layout
+            || layout.ExtentCount <= known.ExtentCount)
         {
             return (null, null);
         }

@@ -95,7 +95,9 @@ internal sealed class GuestDisks(
             disk.ThresholdTouched = false;
     }
 
-    /// <param name="arePausesCurrent">False if the guest was paused or resumed during the poll, which makes the polled pause state stale.</param>
+    /// <param name="arePausesCurrent">
+    /// False if the guest was paused or resumed during the poll, which makes the polled pause state stale.
+    /// </param>
     public void ApplyPoll(BlockState polled, bool arePausesCurrent)
     {
         below = polled.Below;

@@ -123,8 +123,10 @@ public sealed partial class GuestWatch
     private void Publish()
     {
         var connected = session is not null && hasPolled;
-        var detail = session is null ? killed.Length > 0 ? killed : connection.Trouble : pollTrouble.Length > 0 ? pollTrouble : resumeTrouble;
-        state = new(name, connected, session is null ? "unknown" : runStatus, detail, sessions, disks.Snapshot(), pause.Policy, pause.IsPaused)
+        var detail = session is null
+            ? killed.Length > 0 ? killed : connection.Trouble : pollTrouble.Length > 0 ? pollTrouble : resumeTrouble;
+        state = new(
+            name, connected, session is null ? "unknown" : runStatus, detail, sessions, disks.Snapshot(), pause.Policy, pause.IsPaused)
         {
             VirtualBytes = disks.VirtualBytes,
             InternalSnapshots = lastPoll?.InternalSnapshots ?? 0,

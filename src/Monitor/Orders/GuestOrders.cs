@@ -79,7 +79,8 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
     {
         foreach (var command in (string[])["flush", "reopen"])
         {
-            var output = JsonText.Of(await RunAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} {command}" }))?.Trim() ?? "";
+            var output = JsonText.Of(await RunAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} {command}" }))?.Trim()
+                ?? "";
             if (command == "flush" ? output.Length > 0 : output.Contains("flush", StringComparison.OrdinalIgnoreCase))
                 throw new QmpCommandException("flush", "GenericError", output);
         }

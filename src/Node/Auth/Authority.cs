@@ -92,7 +92,8 @@ sealed class Authority : IDisposable
         request.CertificateExtensions.Add(called.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
-        using var signed = request.Create(certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Validity, RandomNumberGenerator.GetBytes(16));
+        using var signed = request.Create(
+            certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(key), begin, now + Validity, RandomNumberGenerator.GetBytes(16));
         return SslStreamCertificateContext.Create(signed.CopyWithPrivateKey(own), null, offline: true);
     }
 

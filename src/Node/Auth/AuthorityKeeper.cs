@@ -75,7 +75,8 @@ sealed class AuthorityKeeper(
             {
                 log.Info($"the pool's CA: {later.Message}");
             }
-            await Task.Delay(own is null ? RetryInterval : PollInterval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(own is null ? RetryInterval : PollInterval, clock, stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

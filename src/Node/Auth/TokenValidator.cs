@@ -39,7 +39,8 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
 
     /// <returns>Null unless the grant is the token's, and is still valid.</returns>
     public static Caller? CallerOf(GrantRecord? grant, AccessToken token, DateTimeOffset now) =>
-        grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret))) && !grant.IsExpiredOrRevoked(now)
+        grant is { Role: { } role } && Matches(grant, Convert.FromHexString(AccessToken.HashOf(token.Secret)))
+            && !grant.IsExpiredOrRevoked(now)
             ? new Caller(RoleOf(role), $"'{grant.Name}'", HasToken: true) : null;
 
     /// <summary>

@@ -67,7 +67,8 @@ sealed class TermHistory
         actor.Tell(batch);
         await Task.WhenAny(batch.AllDone.Task, lifetime.Ended.Task);
         // NotLeader guarantees that the failed append wrote nothing.
-        return (batch.Done, batch.HasBegun && lifetime.Why is not Refusal { Code: RefusalCode.NotLeader }, batch.AllDone.Task.IsCompleted ? null : lifetime.Why);
+        return (batch.Done, batch.HasBegun && lifetime.Why is not Refusal { Code: RefusalCode.NotLeader }, batch.AllDone.Task.IsCompleted
+            ? null : lifetime.Why);
     }
 
     /// <returns>Null if the request cannot be served from the cache.</returns>

@@ -314,7 +314,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             return;
         }
         (hosts ??= new SeenHosts(History)).Update(
-            membership.Keeper?.Hosts.Snapshot() ?? [], host => KnownHost.Label(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
+            membership.Keeper?.Hosts.Snapshot() ?? [],
+            host => KnownHost.Label(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
     }
 
     Task PauseAsync(TimeSpan pause, CancellationToken stop) => Pause.ForAsync(pause, clock, stop);

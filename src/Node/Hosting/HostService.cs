@@ -65,7 +65,8 @@ sealed class HostService(HostNode node) : IHostService
         // outcome.
         var handedOver = request.Maintenance is true ? await LeaveRoleAsync() : null;
         var before = Membership.Preferences;
-        await Membership.SetPreferencesAsync(new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
+        await Membership.SetPreferencesAsync(
+            new HostPreferences(request.Preference ?? before.Preference, request.Maintenance ?? before.Maintenance));
         var preferences = Membership.Preferences;
         node.Log.Info($"this host's settings: preference {preferences.Preference}, maintenance {(preferences.Maintenance ? "on" : "off")}");
         return new HostWishesReply(

@@ -34,7 +34,9 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         var record = membership.RecordOf(seen.OwnerId, seen.Generation);
         if (membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Dead or HostState.Free })
         {
-            return new LeaderRoute.None($"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again in a few seconds.");
+            return new LeaderRoute.None(
+                $"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again "
+                + "in a few seconds.");
         }
         return record switch
         {
@@ -46,7 +48,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
                 : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
             // A node that restarts under another host id has the same address as its previous process.
             _ when IsThisMachine(record) => new LeaderRoute.None(
-                $"the SPM was {KnownHost.Label(record.Host, record.Name)}, at the address that this node has now. {SilenceOf(seen, record).Outlook()}"),
+                $"the SPM was {KnownHost.Label(record.Host, record.Name)}, at the address that this node has now. "
+                + $"{SilenceOf(seen, record).Outlook()}"),
             _ => new LeaderRoute.None(OutOfReach(record)),
         };
     }

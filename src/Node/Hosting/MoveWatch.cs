@@ -18,7 +18,8 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
     {
         if ((moved ??= await CheckAsync()) is not null)
         {
-            throw Refusal.Damaged($"{membership.ControlArea.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
+            throw Refusal.Damaged(
+                $"{membership.ControlArea.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
                 + "Once that is resolved, start the node: it finds the new location, and its guests continue.");
         }
     }

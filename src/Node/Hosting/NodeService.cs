@@ -73,11 +73,13 @@ sealed class NodeService : INodeService
         var space = node.Pool?.Space();
         var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);
         return new StatusReply(
-            ControlArea.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name, node.Role.ToString().ToLowerInvariant(),
+            ControlArea.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name,
+            node.Role.ToString().ToLowerInvariant(),
             node.Membership.Keeper?.Generation, term?.Fence.Epoch, Math.Round(Math.Max(margin, 0), 3),
             seen is { IsFree: false, OwnerId: > 0 } ? seen.OwnerId : null, record?.Name, spmUrl,
             term?.Seqno, space?.FreeBytes,
-            ControlArea.Timing.IoTimeout.TotalSeconds, ControlArea.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name, ControlArea.Timing.FailoverBound.TotalSeconds,
+            ControlArea.Timing.IoTimeout.TotalSeconds, ControlArea.Timing.WatchdogTimeout.TotalSeconds, node.Membership.Guard.Watchdog.Name,
+            ControlArea.Timing.FailoverBound.TotalSeconds,
             node.Counters.Commits, node.Counters.Requests, node.Counters.StaleWrites,
             node.Volumes.Active, [.. warnings.Select(warning => warning.Text)], space is { } now ? SpaceDescription.Describe(now, node.Space?.Watch) : null,
             node.Volumes.Multipaths,

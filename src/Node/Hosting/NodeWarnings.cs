@@ -28,7 +28,8 @@ static class NodeWarnings
         if (node.SpmRole?.Term?.Fence is { Deposed: { } deposed } fence)
         {
             var generation = node.Membership.Keeper!.Hosts.Find(deposed)?.Generation ?? 0;
-            Add(Care, $"this host is the interim SPM until {KnownHost.Label(deposed, node.Membership.RecordOf(deposed, generation)?.Name)} has "
+            Add(Care,
+                $"this host is the interim SPM until {KnownHost.Label(deposed, node.Membership.RecordOf(deposed, generation)?.Name)} has "
                 + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
         Add(Bad, watchdog.PendingReset);

@@ -26,7 +26,8 @@ sealed class LeaseRepair(IControlArea controlArea, ILeaseArea area, long offset,
             $"vote of host id {vote.HostId}", vote.Error, vote.OffsetBytes, [vote.HostId], new byte[geometry.SectorSize])).ToList();
         switch (view.LeaderError)
         {
-            case RecordError.None when !view.Leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace)) || !view.Leader.Resource.Matches(LeaseName.Of(name)):
+            case RecordError.None when !view.Leader!.Lockspace.Matches(LeaseName.Of(controlArea.Lockspace))
+                || !view.Leader.Resource.Matches(LeaseName.Of(name)):
                 throw Refusal.Conflict($"offset {offset} contains the lease '{view.Leader.Resource}' of lockspace "
                     + $"'{view.Leader.Lockspace}', not '{name}': nothing is damaged; that offset belongs to a different lease. "
                     + "See 'spm lease rebuild-index'.");
@@ -37,7 +38,8 @@ sealed class LeaseRepair(IControlArea controlArea, ILeaseArea area, long offset,
                 // Find all possible holders. The owner voted in the highest version, or in the one before if a ballot is in progress. A
                 // shared holder is marked in its own sector.
                 int[] hosts = [.. view.Votes.Where(vote => vote.Error != RecordError.None || vote.Mode.IsShared || vote.Vote.LeaseVersion + 1 >= version).Select(vote => vote.HostId)];
-                faults.Add(Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, controlArea.Lockspace, name, version)));
+                faults.Add(
+                    Of("leader", view.LeaderError, 0, hosts, ResourceFormat.FreeLeader(geometry, controlArea.Lockspace, name, version)));
                 break;
             default:
                 throw Refusal.Damaged($"the leader of '{name}' has no repairable damage: {view.LeaderError.Explain()}.");

@@ -119,7 +119,8 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         {
             await membership.RefreshRecordsAsync();
             var left = wait - ports.BootClock.GetElapsedTime(began);
-            var outcome = isWaiting && left > TimeSpan.Zero ? await WaitAsync(left < Slice ? left : Slice, waitForTheLiving, ports, stop) : await lease.AcquireAsync(new AcquireOptions(), stop);
+            var outcome = isWaiting && left > TimeSpan.Zero ? await WaitAsync(left < Slice ? left : Slice, waitForTheLiving, ports, stop)
+                : await lease.AcquireAsync(new AcquireOptions(), stop);
             if (outcome is AcquireOutcome.Acquired acquired)
             {
                 return acquired.LeaseVersion;

@@ -7,7 +7,8 @@ namespace OvirtSpm.Node.Mesh;
 /// <param name="speaksTls">The advertised address leads directly to this node's TLS listener, without a proxy.</param>
 /// <param name="refusesPlain">Other machines must use TLS.</param>
 sealed class MemberDirectory(
-    IControlArea controlArea, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true, bool refusesPlain = false)
+    IControlArea controlArea, Membership membership, Func<SpmRole?> role, TimeProvider clock, bool speaksTls = true,
+    bool refusesPlain = false)
     : IMeshDirectory
 {
     /// <summary>The wait for a read, for example during a handshake. If the storage is slower, the peer has to reconnect.</summary>
@@ -52,7 +53,8 @@ sealed class MemberDirectory(
         generation.Host >= 1 && generation.Host <= known.Length ? known[generation.Host - 1].Of(generation.Generation) : null;
 
     /// <summary>Returns a host's display name.</summary>
-    public string DisplayName(int host) => KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
+    public string DisplayName(int host) =>
+        KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
     public bool MayLead(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Maintenance == false;
 
@@ -81,7 +83,8 @@ sealed class MemberDirectory(
 
     public bool IsOver(HostGeneration generation) =>
         membership.Keeper?.Hosts.Find(generation.Host) is { } seen
-        && (seen.Generation > generation.Generation || seen.Generation == generation.Generation && seen.State is HostState.Dead or HostState.Free);
+        && (seen.Generation > generation.Generation
+            || seen.Generation == generation.Generation && seen.State is HostState.Dead or HostState.Free);
 
     /// <returns>The host id whose record names this key; null if a read that started after this call finds none.</returns>
     public async ValueTask<int?> HostOfAsync(string key)
@@ -160,7 +163,8 @@ sealed class MemberDirectory(
         {
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
-                controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port, reached,
+                controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
+                reached,
                 NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
                 { MapsOversized = true });
             if (written is not null)

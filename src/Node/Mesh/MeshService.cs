@@ -9,7 +9,8 @@ namespace OvirtSpm.Node.Mesh;
 /// <remarks>No request depends on the mesh: after any failure here, requests fall back to HTTP.</remarks>
 /// <param name="mesh">Null where messages cannot reach this host.</param>
 /// <param name="advertised">The messaging address to advertise.</param>
-sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string advertised, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
+sealed class MeshService(
+    MeshNode? mesh, MemberDirectory directory, string advertised, NodeKey key, TimeSpan recordsPace, TimeProvider clock, ILogger log)
     : INetworkView, IAsyncDisposable
 {
     static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
@@ -201,7 +202,8 @@ sealed class MeshService(MeshNode? mesh, MemberDirectory directory, string adver
             }
             else
             {
-                log.Warn($"{directory.DisplayName(host)} is running but unreachable over the network: check the network between the two hosts");
+                log.Warn(
+                    $"{directory.DisplayName(host)} is running but unreachable over the network: check the network between the two hosts");
             }
         }
     }

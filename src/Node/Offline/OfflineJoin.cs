@@ -17,7 +17,8 @@ static class OfflineJoin
             foreach (var id in await OrderAsync(controlArea, ports))
             {
                 // Do not limit the duration of a step, because a command may copy a whole disk.
-                var guard = controlArea.RefusesLateWrites && ports.KillTimer is { } timer ? new DeadlineEnforcer(WatchdogKind.None, new ServerFence(), timer(), TimeSpan.MaxValue) : null;
+                var guard = controlArea.RefusesLateWrites && ports.KillTimer is { } timer
+                    ? new DeadlineEnforcer(WatchdogKind.None, new ServerFence(), timer(), TimeSpan.MaxValue) : null;
                 var membership = new Membership(controlArea, ports.Identity(id), timing, ports.BootClock, ports.Choice, guard: guard);
                 try
                 {
@@ -50,7 +51,8 @@ static class OfflineJoin
     /// </summary>
     static async Task<IEnumerable<int>> OrderAsync(IControlArea controlArea, OfflinePorts ports)
     {
-        var held = (await new HostWatch(controlArea, ports.BootClock).HeldAsync()).Where(holder => holder.IsReadable).ToDictionary(holder => holder.HostId);
+        var held = (await new HostWatch(controlArea, ports.BootClock).HeldAsync()).Where(holder => holder.IsReadable)
+            .ToDictionary(holder => holder.HostId);
         var sector = new byte[controlArea.SectorSize];
         await controlArea.Leases.ReadAsync(controlArea.SpmLeaseOffset, sector);
         var owner = LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader) == RecordError.None ? (int)leader!.OwnerId : 0;

@@ -9,7 +9,8 @@ namespace OvirtSpm.Node.Offline;
 /// </param>
 /// <param name="Report">Prints a progress message for the user.</param>
 sealed record OfflinePorts(
-    TimeProvider BootClock, TimeProvider WallClock, IChoice Choice, Func<int, HostIdentity> Identity, Func<IExtentSpace, IVolumeImager> Imager, Action<string> Report)
+    TimeProvider BootClock, TimeProvider WallClock, IChoice Choice, Func<int, HostIdentity> Identity,
+    Func<IExtentSpace, IVolumeImager> Imager, Action<string> Report)
 {
     /// <summary>
     /// Kills a command that is suspended (Ctrl-Z) while it is SPM of a file domain, because its successor needs its locks. Null for no

@@ -47,7 +47,8 @@ sealed class OfflineSpm : IAsyncDisposable
                 throw NotAcquired(acquired);
             }
             fence = new PoolFence(version, margin => lease.MayWrite(version, margin), FenceMargin, ports.BootClock, lease.ConfirmWithHostIdAsync);
-            if (controlArea.RefusesLateWrites && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
+            if (controlArea.RefusesLateWrites
+                && Membership.Guard.Begin(fence, () => Membership.Keeper!.Deadline.ExpiresAt) is { } unguarded)
             {
                 throw Refusal.Unavailable($"cannot take over the pool: {unguarded}. Try again.");
             }

@@ -48,7 +48,8 @@ sealed record RescueExport(string Volume, string File, DiskFormat Format, IProgr
         }
         if (disk.ActiveOn is not [])
         {
-            ports.Report($"warning: '{Volume}' is marked as active on {string.Join(", ", disk.ActiveOn)}, so the export is crash-consistent: "
+            ports.Report(
+                $"warning: '{Volume}' is marked as active on {string.Join(", ", disk.ActiveOn)}, so the export is crash-consistent: "
                 + "it lacks what the guest had not flushed");
         }
     }

@@ -21,7 +21,8 @@ static class ElectionDelay
     /// </param>
     /// <param name="sick">This host has slow storage, or is isolated on the network (R32).</param>
     /// <returns>Null if this host must not compete.</returns>
-    public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences preferences, TimeSpan deference, int highestPreference, bool sick) =>
+    public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences preferences, TimeSpan deference,
+        int highestPreference, bool sick) =>
         preferences.Maintenance ? null
         : notice is { Successor: var named } && notice.Epoch == version && named == self ? TimeSpan.Zero
         : sick ? SickWait

@@ -22,7 +22,8 @@ static class FormerTerm
         {
             return null;
         }
-        var why = notice is { Why: { Length: > 0 } reason } && notice.From == before.OwnerId && notice.Epoch == before.LeaseVersion ? $": {reason}" : "";
+        var why = notice is { Why: { Length: > 0 } reason } && notice.From == before.OwnerId && notice.Epoch == before.LeaseVersion
+            ? $": {reason}" : "";
         var how = before.IsFree ? $"released the role{why}"
             : isDeposed ? "was deposed because it had stopped renewing its host id"
             : silent is { } time ? string.Create(CultureInfo.InvariantCulture,

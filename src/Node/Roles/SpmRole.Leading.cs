@@ -122,7 +122,8 @@ sealed partial class SpmRole
                     leaving = await PrepareAsync(new HandOverOrder(null, why), begun, writing, lost) ?? new Departure(null, null);
                     break;
                 }
-                if ((Interlocked.Exchange(ref order, null) ?? reasons.Next(Now, leader, epoch, membership.Preferences, health?.Problem)) is { } wanted)
+                if ((Interlocked.Exchange(ref order, null)
+                    ?? reasons.Next(Now, leader, epoch, membership.Preferences, health?.Problem)) is { } wanted)
                 {
                     leaving = await PrepareAsync(wanted, begun, writing, lost);
                     continue;
@@ -166,7 +167,8 @@ sealed partial class SpmRole
             ending.Cancel();
             begun.StopAccepting();
             await Task.WhenAny(writing, lost);
-            log.Write(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning, $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
+            log.Write(begun.Fence.ClosedBecause is null ? LogLevel.Information : LogLevel.Warning,
+                $"no longer SPM: {begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over"}");
             NoteSteppingDown(epoch, begun.Fence.ClosedBecause ?? leaving?.Order?.Why ?? "handing over");
             // Wait for a poll in flight, whose stale result could be mistaken for the state after the release.
             await poll;

@@ -203,7 +203,8 @@ sealed partial class SpmRole(
     /// </summary>
     string? Silence(LeaderView seen) => IsHeldByOther(seen) && IsRenewalOverdue(seen)
         ? $"the SPM, {KnownHost.Label(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
-            + $"another host takes over once it is proven dead, at most {membership.ControlArea.Timing.FailoverBound.TotalSeconds:0.#} s after "
+            + $"another host takes over once it is proven dead, at most "
+            + $"{membership.ControlArea.Timing.FailoverBound.TotalSeconds:0.#} s after "
             + "its last renewal"
         : null;
 
@@ -224,7 +225,8 @@ sealed partial class SpmRole(
         {
             couldSince = (seen.LeaseVersion, Now);
         }
-        var preferences = isolation.IsUntaken(seen.LeaseVersion) ? membership.Preferences with { Maintenance = false } : membership.Preferences;
+        var preferences = isolation.IsUntaken(seen.LeaseVersion)
+            ? membership.Preferences with { Maintenance = false } : membership.Preferences;
         var best = succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId);
         var wait = ElectionDelay.Wait(
             membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, pace.Deference,
@@ -236,7 +238,8 @@ sealed partial class SpmRole(
     {
         // R23: a foreign SPM, such as VDSM, may be active, and it ignores epochs.
         WhyNotElected = !seen.IsReadable ? $"the SPM lease cannot be read: {seen.IoError ?? seen.Error.Explain()}"
-            : membership.ForeignHosts() is [var stranger, ..] ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
+            : membership.ForeignHosts() is [var stranger, ..]
+                ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
                 + "or another program)"
             : null;
         problems.Set(RoleProblem.Campaign, WhyNotElected is null ? null : $"not campaigning: {WhyNotElected}");

@@ -4,7 +4,8 @@ namespace OvirtSpm.Node.Roles;
 
 /// <summary>Decides when an SPM should step down without a handover request. Each term has its own instance.</summary>
 /// <remarks>
-/// A failed handover is retried after <see cref="RetryInterval"/>, in case a host has become ready. Until then the SPM keeps serving, because a
+/// A failed handover is retried after <see cref="RetryInterval"/>, in case a host has become ready. Until then the SPM keeps serving,
+/// because a
 /// slow SPM is better than none.
 /// </remarks>
 /// <param name="pollInterval">How often the SPM checks its lease for a request record.</param>

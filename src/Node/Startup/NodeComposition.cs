@@ -29,7 +29,8 @@ static class NodeComposition
             options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
         var health = new HostHealth(controlArea.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
         var (watchdogKind, watchdog) = Watchdog(options, controlArea, log);
-        var enforcer = new DeadlineEnforcer(watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, controlArea.Timing.Expiry, health);
+        var enforcer = new DeadlineEnforcer(
+            watchdogKind, watchdog, options.KillTimer ? new KillTimer() : null, controlArea.Timing.Expiry, health);
         var membership = new Membership(controlArea, identity, controlArea.Timing, ThisHost.BootClock, ThisHost.Choice, guard: enforcer);
         var sockets = SocketPlace.Of(options, controlArea.Uuid);
         var guestGroup = NodeParts.PrepareSockets(options, sockets);
@@ -152,7 +153,8 @@ static class NodeComposition
         {
             return null;
         }
-        return new SleepWatch(new LogindSleep(LogindSleep.Address, $"spm {controlArea.Uuid} {options.HostId}"), gate, ThisHost.BootClock, log, mayExpect);
+        return new SleepWatch(
+            new LogindSleep(LogindSleep.Address, $"spm {controlArea.Uuid} {options.HostId}"), gate, ThisHost.BootClock, log, mayExpect);
     }
 
     static NodeReadings Read(HostNode node)

@@ -50,13 +50,16 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
     {
         // Hosts authenticate with the same keys on both transports.
         var speaksTls = !IsBehindProxy(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
-        var directory = new MemberDirectory(controlArea, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
+        var directory = new MemberDirectory(
+            controlArea, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
-        var http = new HttpClusterTransport(Timeout, address, members, options.InsecureListen) { Sent = () => metrics.CountRequest("http") };
+        var http = new HttpClusterTransport(
+            Timeout, address, members, options.InsecureListen) { Sent = () => metrics.CountRequest("http") };
         var settings = options.Messages == "http" ? null : SettingsOf(options, address);
         var mesh = settings is null ? null : new MeshNode(settings, key, directory, ThisHost.BootClock, log);
-        var service = new MeshService(mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log);
+        var service = new MeshService(
+            mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log);
         if (mesh is null)
         {
             return new PeerMessages(service) { Transport = http, Notices = http, Events = http, Members = members };

@@ -20,7 +20,8 @@ sealed class SharedRuntime : IDomainRuntime
         (node, service, kind, Background) = NodeComposition.CreateNode(services, area, parts);
         guard = kind.Guard();
         Peers = node.Messages?.Members is { } members
-            ? new(members, new Forwarder(members, Service.Status), node.RemoteAuth, new OtherHosts(members, services.Options.InsecureListen))
+            ? new(members, new Forwarder(members, Service.Status), node.RemoteAuth,
+                new OtherHosts(members, services.Options.InsecureListen))
             : null;
     }
 

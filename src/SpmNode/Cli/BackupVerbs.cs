@@ -69,7 +69,8 @@ static class BackupVerbs
         };
         command.SetAction(async (parsed, stop) =>
         {
-            var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.DefaultName(), "checkpoint"), parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
+            var work = new GuestWork.Backup(SnapshotList.Checked(parsed.GetValue(checkpoint) ?? SnapshotVerbs.DefaultName(), "checkpoint"),
+                parsed.GetValue(since), parsed.GetValue(quiesce)!, Socket: parsed.GetValue(socket))
             {
                 Disks = parsed.GetValue(disks) ?? [], Guest = parsed.GetValue(guest),
             };

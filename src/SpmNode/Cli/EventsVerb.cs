@@ -52,7 +52,8 @@ static class EventsVerb
     static async Task FollowAsync(IStoragePool pool, EventsRequest asked, IReadOnlyList<PoolEvent> events, bool json, CancellationToken stop)
     {
         // If none of the events has a sequence number yet, follow from the highest number in the log. With no events at all, follow from 0.
-        var last = events.Count > 0 && events.All(one => one.Number is null) ? (await pool.AskAsync(new EventsRequest(Limit: EventsRequest.MaxLimit), stop: stop)).Max(one => one.Number) ?? 0 : 0;
+        var last = events.Count > 0 && events.All(one => one.Number is null)
+            ? (await pool.AskAsync(new EventsRequest(Limit: EventsRequest.MaxLimit), stop: stop)).Max(one => one.Number) ?? 0 : 0;
         string? problem = null;
         while (true)
         {

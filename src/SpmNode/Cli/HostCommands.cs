@@ -159,7 +159,10 @@ static class HostCommands
     {
         await using var node = At(parsed);
         var reply = await node.SetPreferencesAsync(parsed.GetValue(host)!, request);
-        Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}): {(reply is { Maintenance: false, Preference: 0 } ? "" : PreferenceText(reply.Preference, reply.Maintenance) + "; ")}{reply.Note}");
+        Print(parsed, reply,
+            $"'{reply.Name}' (host id {reply.HostId}): "
+            + $"{(reply is { Maintenance: false, Preference: 0 } ? "" : PreferenceText(reply.Preference, reply.Maintenance) + "; ")}"
+            + reply.Note);
     }
     static string PromptForName(string host)
     {

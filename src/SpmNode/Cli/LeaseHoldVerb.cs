@@ -75,7 +75,8 @@ static class LeaseHoldVerb
     }
 
     static async Task<int> RunAsync(
-        string path, int? sectorSize, string name, TimeSpan timeout, string[] words, HoldEvents events, Action started, CancellationToken stop)
+        string path, int? sectorSize, string name, TimeSpan timeout, string[] words, HoldEvents events, Action started,
+        CancellationToken stop)
     {
         await using var lease = await StorageKinds.Shared(path, sectorSize)
             .TakeLeaseAsync(name, timeout, note => events.Report("waiting", note), stop);

@@ -36,7 +36,8 @@ static class LoopDisk
         try
         {
             using var file = File.OpenHandle(active.Socket, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
-            return ImageLocks.TryTakeAll(file) ? LoopDevice.AttachPersistent(file, active.Socket, (await node.AskAsync(new GetDomainRequest())).SectorSize)
+            return ImageLocks.TryTakeAll(file)
+                ? LoopDevice.AttachPersistent(file, active.Socket, (await node.AskAsync(new GetDomainRequest())).SectorSize)
                 : throw Refusal.Conflict($"volume {active.Volume} is open in another program. Stop that program first.");
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)

@@ -79,7 +79,8 @@ static class MigrationVerbs
             {
                 return await node.BeginAsync(work);
             }
-            catch (Refusal early) when (early.Reason == GuestWork.NoGuest && work.Via is null && Stopwatch.GetElapsedTime(began) < QemuTimeout)
+            catch (Refusal early) when (early.Reason == GuestWork.NoGuest && work.Via is null
+                && Stopwatch.GetElapsedTime(began) < QemuTimeout)
             {
             }
         }

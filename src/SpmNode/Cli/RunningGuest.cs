@@ -77,7 +77,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
             string? waits;
             try
             {
-                task = stop.IsCancellationRequested && task.State == "running" ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, PollInterval);
+                task = stop.IsCancellationRequested && task.State == "running"
+                    ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, PollInterval);
                 (waits, lastReply) = (task.Guest?.Waits, Stopwatch.GetTimestamp());
                 progress?.Report(task.Progress);
             }

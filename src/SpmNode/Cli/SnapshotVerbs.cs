@@ -72,9 +72,13 @@ static class SnapshotVerbs
             }
             var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
             var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
-            var top = live is null ? await ChangeAsync(parsed, new VolumeChange.CreateSnapshot(called, named[1..]) { Volume = named[0] }) : live.Result;
+            var top = live is null
+                ? await ChangeAsync(parsed, new VolumeChange.CreateSnapshot(called, named[1..]) { Volume = named[0] }) : live.Result;
             Output.Print(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
-                $"took snapshot '{called}'" + (live?.Guest is { PauseMilliseconds: { } pause } report ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were {(report.Frozen == true ? "" : "not ")}frozen" : "")));
+                $"took snapshot '{called}'"
+                    + (live?.Guest is { PauseMilliseconds: { } pause } report
+                        ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were "
+                            + $"{(report.Frozen == true ? "" : "not ")}frozen" : "")));
         });
     }
 
@@ -124,7 +128,8 @@ static class SnapshotVerbs
             var (volume, name) = (parsed.GetValue(disk)!, parsed.GetValue(snapshot)!);
             var work = new GuestWork.Merge(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] };
             var merged = await RunningGuest.TryChangeAsync(Target(parsed).Url, work, parsed.GetValue(json), stop)
-                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(parsed, new VolumeChange.DeleteSnapshot(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
+                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(
+                    parsed, new VolumeChange.DeleteSnapshot(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
             Output.Print(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
         });
     }

@@ -61,10 +61,12 @@ static class UsageErrors
             return $"{option.Name} takes {expected}, not '{value}': {option.Description}.";
         }
         var unknown = parsed.UnmatchedTokens.FirstOrDefault(token => token.StartsWith('-') && error.Message.Contains($"'{token}'", StringComparison.Ordinal));
-        return unknown is null ? error.Message : error.Message + Suggestion(unknown, parsed.CommandResult.Command.Options.Select(one => one.Name));
+        return unknown is null
+            ? error.Message : error.Message + Suggestion(unknown, parsed.CommandResult.Command.Options.Select(one => one.Name));
     }
 
-    static string Suggestion(string typed, IEnumerable<string> known) => NearWord.Find(typed, known) is { } near ? $" Did you mean '{near}'?" : "";
+    static string Suggestion(string typed, IEnumerable<string> known) =>
+        NearWord.Find(typed, known) is { } near ? $" Did you mean '{near}'?" : "";
 
     /// <returns>A description of the expected type, or null if the value's type is not the problem.</returns>
     static string? Expected(Type type, string value) => (Nullable.GetUnderlyingType(type) ?? type) switch

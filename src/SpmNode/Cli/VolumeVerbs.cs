@@ -57,7 +57,8 @@ static class VolumeVerbs
         AttachmentVerbs.Attach(),
         AttachmentVerbs.Detach(),
         Change("reduce", "Release the space beyond the last used cluster of a thin volume.", [], _ => new VolumeChange.Reduce(),
-            volume => $"{DisplayName(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
+            volume =>
+                $"{DisplayName(volume)} has {SizeText.Format(volume.AllocatedBytes)} of at most {SizeText.Format(volume.MaximumBytes)}"),
         CompactVerb.Create(),
         Resize(),
         Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.MakeTemplate(),
@@ -93,7 +94,8 @@ static class VolumeVerbs
     };
     static readonly Argument<string> newAlias = new("alias") { Description = "the new alias" };
 
-    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read, Func<VolumeReply, string> describe, params Option[] options) =>
+    static Command Change(string name, string what, Argument[] more, Func<ParseResult, VolumeChange> read,
+        Func<VolumeReply, string> describe, params Option[] options) =>
         Verb(name, what, [reference, .. more], writes: true, parsed => read(parsed) with { ExpectedGeneration = parsed.GetValue(generation) }, async (pool, parsed, change, stop) =>
         {
             change = change with { Volume = parsed.GetValue(reference)! };
@@ -131,7 +133,8 @@ static class VolumeVerbs
         }, generation);
 
     /// <summary>Resolves an increment to an absolute size. Requests carry absolute sizes so that they can safely be repeated.</summary>
-    static async Task<(string Volume, long Bytes)> ResolveSizeAsync(IStoragePool pool, ParseResult parsed, SizeChange size, Func<VolumeReply, long> present)
+    static async Task<(string Volume, long Bytes)> ResolveSizeAsync(
+        IStoragePool pool, ParseResult parsed, SizeChange size, Func<VolumeReply, long> present)
     {
         var volume = parsed.GetValue(reference)!;
         if (!size.IsIncrement)
@@ -161,7 +164,8 @@ static class VolumeVerbs
             Description = "increment the generation, so that requests that specify the old one are refused",
         };
         return Verb("set", "Change a volume's description, legality or generation.", [reference], writes: true,
-            parsed => new VolumeChange.Set(parsed.GetValue(description), parsed.GetValue(legality), parsed.GetValue(next), parsed.GetValue(reset) is { } mode ? mode == "on" : null) { ExpectedGeneration = parsed.GetValue(generation) },
+            parsed => new VolumeChange.Set(parsed.GetValue(description), parsed.GetValue(legality), parsed.GetValue(next),
+                parsed.GetValue(reset) is { } mode ? mode == "on" : null) { ExpectedGeneration = parsed.GetValue(generation) },
             async (pool, parsed, change) =>
             {
                 var volume = await pool.AskAsync(change with { Volume = parsed.GetValue(reference)! });
@@ -267,7 +271,8 @@ static class VolumeVerbs
                 VolumeOutput.Print([created, .. more], asJson);
                 return;
             }
-            Output.Print(asJson, created, PlainText.Line($"volume {created.Volume}{(created.Alias is { } named ? $" ('{named}')" : "")} created: "
+            Output.Print(
+                asJson, created, PlainText.Line($"volume {created.Volume}{(created.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{created.Format}, {SizeText.Format(created.VirtualSizeBytes)}, {SizeText.Format(created.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(created);
         }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request);
@@ -290,9 +295,11 @@ static class VolumeVerbs
                     + "the absolute target size.");
         }, async (pool, parsed, wanted) =>
         {
-            var (volume, bytes) = await ResolveSizeAsync(pool, parsed, wanted, now => now.Format == "raw" ? now.VirtualSizeBytes : now.AllocatedBytes);
+            var (volume, bytes) =
+                await ResolveSizeAsync(pool, parsed, wanted, now => now.Format == "raw" ? now.VirtualSizeBytes : now.AllocatedBytes);
             var id = Request(parsed);
-            var reply = await WithRetryHint(wanted.IsIncrement ? $"{id} with the size {bytes}" : id, () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
+            var reply = await WithRetryHint(wanted.IsIncrement ? $"{id} with the size {bytes}" : id,
+                () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
             Print(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
                 + $"{SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows on demand" : "")}");
         }, request);

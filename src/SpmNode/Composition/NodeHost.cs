@@ -46,7 +46,8 @@ static class NodeHost
         {
             return await RunAsync(options, find, [], log, stop);
         }
-        for (var taken = new HashSet<int>(); ; log.Info($"host id {options.HostId} was just taken by another host; looking for another one"))
+        for (var taken = new HashSet<int>(); ; log.Info(
+            $"host id {options.HostId} was just taken by another host; looking for another one"))
         {
             try
             {

@@ -13,7 +13,8 @@ namespace OvirtSpm.SpmNode.Composition;
 /// <param name="background">Background loops that must run until the node has stopped.</param>
 /// <param name="clientTimeout">How long requests in progress may continue after the node has stopped.</param>
 sealed class NodeLifetime(
-    Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> background, TimeSpan clientTimeout) : IHostedLifecycleService, IDisposable
+    Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> background,
+    TimeSpan clientTimeout) : IHostedLifecycleService, IDisposable
 {
     static readonly TimeSpan BackgroundTimeout = TimeSpan.FromSeconds(10);
 

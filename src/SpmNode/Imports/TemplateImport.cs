@@ -23,7 +23,8 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
             asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next());
         var import = new ImageImport(domain is null ? null : StorageKinds.Find(domain), url, wait: false, quiet);
         var imported = await import.RunAsync(image, request, stop);
-        return await CompleteAsync(imported, new VolumeChange.MakeTemplate { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
+        return await CompleteAsync(
+            imported, new VolumeChange.MakeTemplate { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
     }
 
     async Task<VolumeReply> CompleteAsync(VolumeReply created, IPoolRequest<VolumeReply> finish, IPoolRequest<DeleteVolumeReply> undo)

@@ -8,7 +8,8 @@ static class NearWord
 
     /// <returns>Null if no word is close enough, or if the distance is at least the length of the typed word.</returns>
     public static string? Find(string typed, IEnumerable<string> known) =>
-        known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= MaxDistance && mistakes < typed.Length ? near : null;
+        known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= MaxDistance
+            && mistakes < typed.Length ? near : null;
 
     /// <summary>The edit distance: the number of substitutions, insertions, deletions and adjacent transpositions.</summary>
     static int Distance(string from, string to)

@@ -160,7 +160,8 @@ sealed class AttachPlan(
     {
         using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
         var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
-        var older = (await SetupPlan.JoinedNodesAsync(area)).Where(one => members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
+        var older = (await SetupPlan.JoinedNodesAsync(area))
+            .Where(one => members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
         if (string.Join(", ", older.Select(one => $"'{one.Name}'")) is [_, ..] names)
         {
             throw Refusal.Conflict($"an earlier release runs in this domain on {names}, and cannot reach a node through a gateway. "

@@ -117,7 +117,8 @@ sealed record SetupPlan(
     static string Listen(string address)
     {
         var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
-        return endpoint is not null && OwnAddress.IsOwn(endpoint.Address) ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.DefaultPort))}"
+        return endpoint is not null && OwnAddress.IsOwn(endpoint.Address)
+            ? $"{(hasPort ? endpoint : new System.Net.IPEndPoint(endpoint.Address, NodeAddress.DefaultPort))}"
             : throw Refusal.Invalid($"'{address}' is not an address of this host, which has {string.Join(", ", ThisHost.Addresses())}. "
                 + "Specify one of these, with or without a port (192.0.2.1:7400).");
     }

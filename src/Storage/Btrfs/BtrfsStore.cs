@@ -90,7 +90,8 @@ sealed class BtrfsStore : ILocalStore
         kept.Keep(template);
     });
 
-    public Task<IVolumeDraft> CreateAsync(VolumeNotes wanted, IProgress<double> progress, CancellationToken stop) => DraftAsync(wanted, draft =>
+    public Task<IVolumeDraft> CreateAsync(VolumeNotes wanted, IProgress<double> progress, CancellationToken stop) =>
+        DraftAsync(wanted, draft =>
     {
         BtrfsCalls.Create(draft);
         // A tree is private, because its setuid programs would make any local user root. A disk must be reachable by QEMU, which may run as

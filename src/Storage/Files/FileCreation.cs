@@ -59,14 +59,19 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         var slot = arrival.Volume.Slot;
         var wanted = new VolumeSpec(arrival.Volume.Uuid, slot.Image, slot.Format, slot.CapacityBytes, null, NoZero: true) { Parent = slot.Parent };
         // The move holds a lock on this UUID, which excludes a concurrent arrival.
-        return term.Volumes.File(wanted.Uuid) is null ? await CreateAsync(wanted, arrival, null, preallocate: false, null, new Progress<double>(), stop)
+        return term.Volumes.File(wanted.Uuid) is null
+            ? await CreateAsync(wanted, arrival, null, preallocate: false, null, new Progress<double>(), stop)
             : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed.");
     }
 
     /// <summary>A moved volume keeps its metadata, but is marked ILLEGAL, oVirt's state for a volume that must not be used.</summary>
-    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin, bool preallocate) => origin is ImageOrigin.Arrival { Volume.Slot: var there, From: var from }
+    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin, bool preallocate) =>
+        origin is ImageOrigin.Arrival { Volume.Slot: var there, From: var from }
         ? (there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }).WithMovedFrom(from)
-        : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow()) with { Allocation = preallocate ? VolumeAllocation.Preallocated : VolumeAllocation.Sparse };
+        : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow()) with
+        {
+            Allocation = preallocate ? VolumeAllocation.Preallocated : VolumeAllocation.Sparse,
+        };
 
     /// <param name="isCopy">The request determines the initial contents. Otherwise, an existing volume cannot be assumed to match.</param>
     VolumeInfo? AlreadyThere(VolumeSpec wanted, bool isCopy)
@@ -83,7 +88,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         return wanted.Accept(there, isCopy);
     }
 
-    async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool preallocate, RequestId? id, IProgress<double> progress, CancellationToken stop)
+    async Task<VolumeInfo> CreateAsync(VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool preallocate, RequestId? id,
+        IProgress<double> progress, CancellationToken stop)
     {
         DomainRules.Admit(work.Rules, wanted, origin);
         await using var kept = await origin.KeepAsync(work);
@@ -94,7 +100,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         var (rules, what) = (new FileSpaceRules(term), $"volume {wanted.Name} was not created");
         using var promised = wanted.IsCompaction ? null : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
-        await rules.RefuseFullAsync(preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
+        await rules.RefuseFullAsync(
+            preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
         await SpaceReserve.AdjustAsync(term.Share);
         var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);
         var (outcome, draft) = (OperationOutcome.Undone, term.Draft());
@@ -120,7 +127,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
     }
 
     /// <summary>Creates the data, lease and metadata files in the staging directory.</summary>
-    async Task CreateFilesAsync(string draft, VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool preallocate, IProgress<double> progress, CancellationToken stop)
+    async Task CreateFilesAsync(string draft, VolumeSpec wanted, ImageOrigin origin, AdoptedFile? taken, bool preallocate,
+        IProgress<double> progress, CancellationToken stop)
     {
         if (VolumeText.TryWrite(SlotOf(wanted, origin, preallocate), out var text) is var error && error != SlotError.None)
         {
@@ -134,7 +142,8 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         else
         {
             // A preallocated qcow2 image gets a file of its maximum size, and fills it from the start.
-            await term.Share.CreateFileAsync(data, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : 0, preallocate);
+            await term.Share.CreateFileAsync(data, wanted.Format == VolumeFormat.Raw
+                ? wanted.CapacityBytes : preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : 0, preallocate);
             await new FileFilling(work, imager).FillAsync(wanted, data, origin, progress, stop);
         }
         await term.Share.WriteAsync(lease, ResourceFormat.FreeLeader(term.Domain.Geometry, term.Domain.Lockspace, wanted.Name, 0));

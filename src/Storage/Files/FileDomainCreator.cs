@@ -32,7 +32,8 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
         await parent.RemoveAsync(draft); // left by an interrupted creation
         try
         {
-            foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.StagingRoot, "/" + DomainFiles.Uses])
+            foreach (var made in (string[])["", "/" + DomainFiles.Folder, "/" + DomainFiles.Images, "/" + DomainFiles.StagingRoot,
+                "/" + DomainFiles.Uses])
             {
                 await parent.CreateFolderAsync(draft + made);
             }
@@ -77,7 +78,8 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
                 areas.Add(parent.OpenRecords($"{draft}/{file}", readOnly: false, options.SectorSize));
             }
             ILeaseArea Whole(int index) => areas[index].Window(0, areas[index].SizeBytes);
-            await new NewControlArea(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice)).FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
+            await new NewControlArea(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice))
+                .FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
         }
         finally
         {

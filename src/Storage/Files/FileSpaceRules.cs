@@ -17,7 +17,8 @@ sealed class FileSpaceRules(FileTerm term)
     public static long Promised(IReadOnlyCollection<VolumeInfo> volumes)
     {
         var parents = volumes.Select(volume => volume.Parent).ToHashSet();
-        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot)));
+        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot
+            ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot)));
     }
 
     public static long MaxBytes(VolumeSlot slot) =>

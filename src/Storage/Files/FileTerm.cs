@@ -29,9 +29,11 @@ sealed class FileTerm : ITerm
     int steps, drafts;
     bool accepts = true;
 
-    FileTerm(FileDomain domain, PoolFence fence, OperationJournal journal, PoolSettings settings, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? onSpace)
+    FileTerm(FileDomain domain, PoolFence fence, OperationJournal journal, PoolSettings settings, TimeProvider clock, PoolCounters counters,
+        Action<PoolSpace>? onSpace)
     {
-        (Domain, Fence, Journal, Settings, this.clock, this.counters, this.onSpace) = (domain, fence, journal, settings, clock, counters, onSpace);
+        (Domain, Fence, Journal, Settings, this.clock, this.counters, this.onSpace) =
+            (domain, fence, journal, settings, clock, counters, onSpace);
     }
 
     public FileDomain Domain { get; }
@@ -57,7 +59,8 @@ sealed class FileTerm : ITerm
 
     /// <summary>Takes over the pool: shuts out former SPMs (F1, F3), and then reads the volumes.</summary>
     /// <param name="onSpace">Called with the pool's space once a second.</param>
-    public static async Task<TermStart> BeginAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters? counters = null, Action<PoolSpace>? onSpace = null)
+    public static async Task<TermStart> BeginAsync(
+        FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters? counters = null, Action<PoolSpace>? onSpace = null)
     {
         var started = clock.GetTimestamp();
         while (!domain.TryLockTerm())
@@ -77,7 +80,8 @@ sealed class FileTerm : ITerm
         return start;
     }
 
-    static async Task<TermStart> BeginLockedAsync(FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? onSpace)
+    static async Task<TermStart> BeginLockedAsync(
+        FileDomain domain, PoolFence fence, TimeProvider clock, PoolCounters counters, Action<PoolSpace>? onSpace)
     {
         using var entry = fence.Enter();
         try
@@ -101,7 +105,10 @@ sealed class FileTerm : ITerm
                     $"the journal has {later}. A later version of this program has been SPM of this pool; upgrade this host");
             }
             var journal = new OperationJournal(domain.Journal, fence.Epoch, before);
-            var term = new FileTerm(domain, fence, journal, settings, clock, counters, onSpace) { Notes = [.. before.Damage.Select(damage => damage.ToString())] };
+            var term = new FileTerm(domain, fence, journal, settings, clock, counters, onSpace)
+            {
+                Notes = [.. before.Damage.Select(damage => damage.ToString())],
+            };
             await term.OpenStagingAsync(former);
             term.Space = await domain.Share.SpaceAsync();
             term.Volumes = await domain.Storage.VolumesAsync();
@@ -332,7 +339,8 @@ sealed class FileTerm : ITerm
         await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } });
         foreach (var epoch in former)
         {
-            foreach (var wiped in (await Share.ListAsync(DomainFiles.Staging(epoch)) ?? []).Where(entry => entry.Name.StartsWith(FileWiping.Prefix, StringComparison.Ordinal)))
+            foreach (var wiped in (await Share.ListAsync(DomainFiles.Staging(epoch)) ?? [])
+                .Where(entry => entry.Name.StartsWith(FileWiping.Prefix, StringComparison.Ordinal)))
             {
                 // Keep volumes that still have to be wiped; recovery resumes them from the journal.
                 await MoveAsync($"{DomainFiles.Staging(epoch)}/{wiped.Name}", $"{Staging}/{wiped.Name}", "the pool was not taken over");
@@ -354,5 +362,7 @@ sealed class FileTerm : ITerm
     }
 
     public static async Task<IReadOnlyList<ulong>> FormerAsync(IShare share) =>
-        [.. (await share.ListAsync(DomainFiles.StagingRoot) ?? []).Select(entry => ulong.TryParse(entry.Name, System.Globalization.NumberStyles.None, System.Globalization.CultureInfo.InvariantCulture, out var epoch) ? epoch : 0).Where(epoch => epoch > 0)];
+        [.. (await share.ListAsync(DomainFiles.StagingRoot) ?? [])
+            .Select(entry => ulong.TryParse(entry.Name, System.Globalization.NumberStyles.None,
+                System.Globalization.CultureInfo.InvariantCulture, out var epoch) ? epoch : 0).Where(epoch => epoch > 0)];
 }

@@ -212,7 +212,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         await RefreshAsync(volume);
     }
 
-    public override Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent) => WriteSlotAsync(volume, slot => slot with { Parent = parent });
+    public override Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent) =>
+        WriteSlotAsync(volume, slot => slot with { Parent = parent });
 
     public override Task MarkPartAsync(VolumeInfo volume, Guid? of) => WriteSlotAsync(volume, slot => slot.WithPartOf(of));
 

@@ -85,6 +85,7 @@ sealed class VolumeUses(IShare share)
     /// <returns>Null if the name is not an entry. An unknown use, as from a later version, counts as writing.</returns>
     static VolumeUser? Parse(string name) =>
         name.Split('.') is [var volume, var host, var use, var generation, var owner] && Guid.TryParseExact(volume, "D", out var uuid)
-        && int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && ulong.TryParse(generation, NumberStyles.None, CultureInfo.InvariantCulture, out var hostGeneration)
+        && int.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+        && ulong.TryParse(generation, NumberStyles.None, CultureInfo.InvariantCulture, out var hostGeneration)
             ? new VolumeUser(uuid, id, (VolumeUse)Math.Max(0, Array.IndexOf(words, use)), hostGeneration, owner) : null;
 }

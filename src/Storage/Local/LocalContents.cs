@@ -61,7 +61,8 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
 
     async Task<T> ReadAsync<T>(StoredVolume volume, StoredVolume? since, Func<ImageLayer, IDataDevice, Task<T>> act)
     {
-        await using var snapshot = await store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
+        await using var snapshot = await store.SnapshotAsync(
+            volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
         using var open = disks.Open(volume.Name, snapshot.Path, readOnly: true, volume.Notes.SizeBytes);
         // Map the snapshot, because the volume itself may be written meanwhile.
         var runs = await snapshot.RunsAsync(since);

@@ -73,7 +73,8 @@ sealed class GroupReader : IDisposable
         {
             throw Refusal.Invalid($"vg:{Name}: {problem}.");
         }
-        var (code, output, complaint) = await HostTool.CaptureAsync(Package, "vgs", "--reportformat", "json", "-o", "vg_exported,vg_partial,vg_lock_type,pv_name", Name);
+        var (code, output, complaint) = await HostTool.CaptureAsync(
+            Package, "vgs", "--reportformat", "json", "-o", "vg_exported,vg_partial,vg_lock_type,pv_name", Name);
         if (code != 0)
         {
             throw Refusal.NotFound($"vg:{Name}: {complaint.Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(line => !line.StartsWith("WARNING", StringComparison.Ordinal))}. 'vgs' lists the groups of this host.");

@@ -15,7 +15,8 @@ sealed class PreallocatedVolumes(ThinStore store)
                 + "its volume group. Delete volumes, or add a device with 'vgextend'.");
         }
         string[] zeroed;
-        await using (var draft = await store.CreateAsync(new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
+        await using (var draft = await store.CreateAsync(
+            new VolumeNotes(Guid.NewGuid(), VolumeContent.Disk, more) { IsWhole = true }, new Progress<double>(), CancellationToken.None))
         {
             zeroed = await Lvm.ReportAsync("lvs", "seg_pe_ranges", draft.Path);
         }

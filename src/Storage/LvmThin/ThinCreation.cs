@@ -27,7 +27,8 @@ sealed class ThinCreation(ThinStore store)
 
     public async Task<ThinDraft> SnapshotAsync(StoredVolume from, VolumeNotes notes)
     {
-        var origin = (await store.ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == from.Uuid) ?? throw Refusal.NotFound($"volume {from.Name} was deleted meanwhile.");
+        var origin = (await store.ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == from.Uuid)
+            ?? throw Refusal.NotFound($"volume {from.Name} was deleted meanwhile.");
         var what = $"cannot create a snapshot of {LocalDescription.Called(from.Notes)}";
         if (origin.Notes.IsLinked)
         {

@@ -32,7 +32,8 @@ static class ThinDomain
         {
             using var reader = await GroupReader.OpenAsync(name);
             var group = await reader.ReadAsync();
-            await CreatePoolAsync(lvm, group, NewThinPool.In(group, group.FreeExtents * group.ExtentSizeBytes), options.Uuid, [OwnGroup, .. ThinGroup.TagsOf(options.Settings), .. Lost(options.Uuid)]);
+            await CreatePoolAsync(lvm, group, NewThinPool.In(group, group.FreeExtents * group.ExtentSizeBytes), options.Uuid,
+                [OwnGroup, .. ThinGroup.TagsOf(options.Settings), .. Lost(options.Uuid)]);
         }
         catch
         {

@@ -270,7 +270,8 @@ class ThinStore : ILocalStore
         foreach (var left in group.All.Where(volume => owner is not null && !volume.IsFinished))
         {
             // Reread the group after checking for a running creation, because the draft may have been published meanwhile.
-            if (making.IsCreating(left.Notes.Uuid) || !(await ReadGroupAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
+            if (making.IsCreating(left.Notes.Uuid)
+                || !(await ReadGroupAsync()).All.Any(now => now.Logical.Uuid == left.Logical.Uuid && !now.IsFinished))
             {
                 continue;
             }
@@ -313,7 +314,8 @@ class ThinStore : ILocalStore
     internal string? UserOf(ThinGroup group, ThinVolume volume) => kernel is not null && volume.Notes.IsLinked ? linked.UserOf(group, volume) : kernel?.Find(group.MapOf(volume.Logical)) is { OpenCount: > 0 } map ? DeviceUsers.Describe(map.Number) : null;
 
     async Task<ThinVolume> RequireAsync(Guid volume) =>
-        (await ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
+        (await ReadGroupAsync()).Finished.FirstOrDefault(one => one.Notes.Uuid == volume)
+            ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
     StoredVolume Describe(ThinGroup group, ThinVolume volume)
     {

@@ -22,7 +22,8 @@ static class ThinTags
 {
     public const string Domain = "SPM_THIN_", Pool = "SPM_POOL_", Volume = "SPM_VOLUME_", Known = "SPM_KNOWN_", Unfinished = "SPM_UNFINISHED";
 
-    const string Prefix = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN", Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
+    const string Prefix = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN",
+        Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
         Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
 
     /// <summary>The maximum length of the value in one tag. Some versions of lvm2 allow more, but that cannot be relied on.</summary>

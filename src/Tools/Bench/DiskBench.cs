@@ -61,7 +61,8 @@ static class DiskBench
         [
             .. from load in loads
                from server in servers
-               select DiskBenchResult.MedianOf([.. results.Where(one => (one.Pattern, one.AtOnce, one.Server) == (load.Pattern, load.AtOnce, server.Name))]),
+               select DiskBenchResult.MedianOf(
+                   [.. results.Where(one => (one.Pattern, one.AtOnce, one.Server) == (load.Pattern, load.AtOnce, server.Name))]),
         ];
 
         async Task<Server[]> PeerAsync(string program, Func<string, string[]> arguments)

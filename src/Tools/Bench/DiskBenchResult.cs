@@ -9,7 +9,8 @@ sealed record DiskBenchResult(
     /// <summary>Takes the median of each figure separately, because the round with the median rate may have the worst p99.</summary>
     public static DiskBenchResult MedianOf(IReadOnlyList<DiskBenchResult> rounds)
     {
-        double Median(Func<DiskBenchResult, double> figure, int digits) => Math.Round(rounds.Select(figure).Order().ElementAt(rounds.Count / 2), digits);
+        double Median(Func<DiskBenchResult, double> figure, int digits) =>
+            Math.Round(rounds.Select(figure).Order().ElementAt(rounds.Count / 2), digits);
         return rounds[0] with
         {
             PerSecond = Median(round => round.PerSecond, 0),

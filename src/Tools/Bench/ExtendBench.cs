@@ -76,14 +76,16 @@ static class ExtendBench
         {
             Name = "bench", VgUuid = NewUuid(), PvUuid = NewUuid(), ExtentSizeBytes = ExtentBytes, MetadataAreaBytes = 128 << 20, Copies = 2,
         };
-        if (await VolumeGroupFormat.CreateAsync(lun.Metadata, options, clock.GetUtcNow(), "bench") is var outcome and not FormatOutcome.Created)
+        if (await VolumeGroupFormat.CreateAsync(lun.Metadata, options, clock.GetUtcNow(), "bench")
+            is var outcome and not FormatOutcome.Created)
         {
             throw Refusal.Unavailable($"the volume group for the benchmark could not be created: {outcome}.");
         }
         var opened = (OpenOutcome.Opened)await MetadataStore.OpenAsync([lun.Metadata], clock, "bench");
         var leases = lun.Window(0, 1 << 20);
         var fence = new PoolFence(1, _ => true, TimeSpan.Zero, TimeProvider.System, () => ReadLikeAConfirmationAsync(leases));
-        var place = new JournalPlace(lun.Metadata, lun.SizeBytes - JournalBytes, new JournalGeometry(new Region(0, JournalBytes), lun.SectorSize), FixedId);
+        var place = new JournalPlace(
+            lun.Metadata, lun.SizeBytes - JournalBytes, new JournalGeometry(new Region(0, JournalBytes), lun.SectorSize), FixedId);
         OperationJournal? journal = null;
         var taken = await opened.Store.TakeOverAsync(
             fence, journal: async found => new TakeOverBasis(journal = new OperationJournal(place, fence.Epoch, await place.ReadAsync(found))));

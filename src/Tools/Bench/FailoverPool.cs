@@ -119,6 +119,7 @@ sealed class FailoverPool(RunDirectory run, ChildProcesses children, string take
                 why = refused.Message;
             }
         }
-        throw Refusal.Unavailable($"the pool with --takeover {takeover} did not recover within {RecoveryTimeout.TotalMinutes:0} minutes: {why}");
+        throw Refusal.Unavailable(
+            $"the pool with --takeover {takeover} did not recover within {RecoveryTimeout.TotalMinutes:0} minutes: {why}");
     }
 }

@@ -49,8 +49,10 @@ sealed class Fio(ChildProcesses children, long diskBytes)
     {
         // With --thread, the job is not a child process, so it stops when fio is killed.
         var ran = await children.RunAsync(
-            "fio", ["--output-format=json", "--name=disk", "--thread", "--iomem_align=2097152", "--lat_percentiles=1", $"--size={diskBytes}", .. job], time + RunTimeout, stop, hugePages);
-        return ran.ExitCode == 0 ? ran.Output[ran.Output.IndexOf('{', StringComparison.Ordinal)..] : throw Refusal.Unavailable($"fio failed: {ran.Message}");
+            "fio", ["--output-format=json", "--name=disk", "--thread", "--iomem_align=2097152", "--lat_percentiles=1",
+                $"--size={diskBytes}", .. job], time + RunTimeout, stop, hugePages);
+        return ran.ExitCode == 0
+            ? ran.Output[ran.Output.IndexOf('{', StringComparison.Ordinal)..] : throw Refusal.Unavailable($"fio failed: {ran.Message}");
     }
 
     public sealed record Report(long Requests, double PerSecond, double P99Milliseconds);

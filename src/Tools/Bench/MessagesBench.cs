@@ -48,7 +48,8 @@ static class MessagesBench
         await using var http = new HttpClusterTransport(Timeout);
         await using var https = new HttpClusterTransport(Timeout, members: members);
         await using var fallback = new HttpClusterTransport(Timeout) { Sent = () => Interlocked.Increment(ref lost) };
-        (string Way, IClusterTransport Transport)[] ways = [("http", http), ("https", https), ("akka", new AkkaClusterTransport(() => client, asking, fallback, Timeout, () => { }))];
+        (string Way, IClusterTransport Transport)[] ways = [("http", http), ("https", https),
+            ("akka", new AkkaClusterTransport(() => client, asking, fallback, Timeout, () => { }))];
         var taken = new ConcurrentDictionary<(string Way, int AtOnce), (List<double> Milliseconds, TimeSpan Time)>();
         for (var round = 0; round <= Rounds; round++)
         {

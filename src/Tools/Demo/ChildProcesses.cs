@@ -33,7 +33,8 @@ sealed class ChildProcesses(RunDirectory run) : IDisposable
     /// <summary>Runs a program and waits for it to exit, for at most <paramref name="timeout"/>.</summary>
     /// <exception cref="Refusal">The process cannot be started, or does not exit in time.</exception>
     public async Task<ToolOutcome> RunAsync(
-        string program, IEnumerable<string> arguments, TimeSpan timeout, CancellationToken stop, IReadOnlyDictionary<string, string>? environment = null)
+        string program, IEnumerable<string> arguments, TimeSpan timeout, CancellationToken stop,
+        IReadOnlyDictionary<string, string>? environment = null)
     {
         // setpriv reports a missing program as not executable if PATH has a directory that the user cannot search.
         if (ProcessRunner.Find(program, SystemFolders) is null)

@@ -33,7 +33,8 @@ sealed class DemoVerifier(
         using var device = isDirectory ? null : OpenDevice();
         var lvm = device is null ? null : new Lvm(children, run, device.Path);
         var report = lvm is null ? null : await ReportAsync(lvm, leader.Domain, stop);
-        await CheckLeasesAsync(isDirectory ? new((Path.Combine(lun, "dom_md/ids"), 0), (Path.Combine(lun, "dom_md/leases"), 0)) : await PlacesAsync(report), leader, members, stop);
+        await CheckLeasesAsync(isDirectory ? new((Path.Combine(lun, "dom_md/ids"), 0), (Path.Combine(lun, "dom_md/leases"), 0))
+            : await PlacesAsync(report), leader, members, stop);
 
         // Stop the SPM last, or a remaining follower would take over and change the epoch on disk.
         var alive = cluster.Alive.ToList();

@@ -9,7 +9,8 @@ sealed record ToolOutcome(int ExitCode, string Output, string Errors)
     public bool IsMissing => ExitCode == Missing;
 
     /// <summary>The error message of an spm command, without its "spm: " prefix.</summary>
-    public string Message => Errors.Trim() is var text && text.StartsWith("spm: ", StringComparison.Ordinal) ? text["spm: ".Length..] : Excerpt;
+    public string Message =>
+        Errors.Trim() is var text && text.StartsWith("spm: ", StringComparison.Ordinal) ? text["spm: ".Length..] : Excerpt;
 
     /// <summary>The end of the tool's output as one line, for error messages.</summary>
     public string Excerpt

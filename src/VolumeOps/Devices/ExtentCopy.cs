@@ -19,7 +19,8 @@ static class ExtentCopy
     /// <param name="isEmpty">The target already reads as zeros, so all-zero pieces are skipped and it stays sparse.</param>
     /// <exception cref="Refusal">The term ended or the verification failed. The target must not be used.</exception>
     public static async Task RunAsync(
-        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<long> done, CancellationToken stop, bool isEmpty = false)
+        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<long> done,
+        CancellationToken stop, bool isEmpty = false)
     {
         var pieces = Pieces(target);
         var written = new byte[pieces.Count][];

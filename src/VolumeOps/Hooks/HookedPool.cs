@@ -26,10 +26,12 @@ sealed class HookedPool(IWorkingPool pool, PoolHooks hooks, IStoragePool reader)
 
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
         request.Stays ? pool.LeaveVolumeAsync(request, id, departure, stop) :
-        hooks.MoveAsync(HookVerb.Departure, request.Volume, id, reader, () => pool.LeaveVolumeAsync(request, id, departure, stop), stop, Recall);
+        hooks.MoveAsync(
+            HookVerb.Departure, request.Volume, id, reader, () => pool.LeaveVolumeAsync(request, id, departure, stop), stop, Recall);
 
     public Task<VolumeReply> ReceiveVolumeAsync(IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) =>
-        hooks.MoveAsync(HookVerb.Move, reference, id, reader, () => pool.ReceiveVolumeAsync(source, reference, id, progress, stop), stop, Recall);
+        hooks.MoveAsync(
+            HookVerb.Move, reference, id, reader, () => pool.ReceiveVolumeAsync(source, reference, id, progress, stop), stop, Recall);
 
     public Task<VolumeReply> ReplicateVolumeAsync(IMoveSource source, string volume, IProgress<double> progress, CancellationToken stop) =>
         pool.ReplicateVolumeAsync(source, volume, progress, stop);

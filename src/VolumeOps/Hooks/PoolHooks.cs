@@ -17,32 +17,42 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
     /// <param name="reader">Serves the read-only lookups that describe the change to the hooks.</param>
     /// <param name="act">Performs the request.</param>
     /// <param name="recall">R24: looks up the recorded state of a request, which a former SPM may have handled.</param>
-    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IStoragePool reader, Func<Task<TReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+    public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IStoragePool reader, Func<Task<TReply>> act, CancellationToken stop,
+        Func<RequestId, TaskReply?>? recall = null) =>
         HookVerb.Of(request) is not { } verb ? act()
-        : RunAsync(verb, (request as ITaskRequest)?.Request, reader, domain => DescribeAsync(verb, domain, request, reader), act, stop, recall);
+        : RunAsync(
+            verb, (request as ITaskRequest)?.Request, reader, domain => DescribeAsync(verb, domain, request, reader), act, stop, recall);
 
     /// <summary>Runs the hooks around an import or an upload.</summary>
     /// <inheritdoc cref="AskAsync"/>
-    public Task<VolumeReply> CreateAsync(string verb, CreateVolumeRequest request, IStoragePool reader, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+    public Task<VolumeReply> CreateAsync(string verb, CreateVolumeRequest request, IStoragePool reader, Func<Task<VolumeReply>> act,
+        CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
         RunAsync(verb, request.Request, reader, domain => NewAsync(verb, domain, request.Volume, request.Alias, reader), act, stop, recall);
 
     /// <summary>Runs the hooks around a move to or from another domain.</summary>
     /// <inheritdoc cref="AskAsync"/>
-    public Task<VolumeReply> MoveAsync(string verb, string reference, string? id, IStoragePool reader, Func<Task<VolumeReply>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
-        RunAsync(verb, id, reader, async domain => verb == HookVerb.Departure && await FindAsync(reference, reader) is { } there ? await DescribeAsync(verb, domain, there)
+    public Task<VolumeReply> MoveAsync(string verb, string reference, string? id, IStoragePool reader, Func<Task<VolumeReply>> act,
+        CancellationToken stop, Func<RequestId, TaskReply?>? recall = null) =>
+        RunAsync(verb, id, reader, async domain =>
+            verb == HookVerb.Departure && await FindAsync(reference, reader) is { } there ? await DescribeAsync(verb, domain, there)
             : Guid.TryParse(reference, out var uuid) ? new HookedChange(verb, domain, $"{uuid}", null, null) : new HookedChange(verb, domain, null, reference, null), act, stop, recall);
 
     /// <param name="isActive">Whether a volume is active on this host. No hooks run if it is already in the requested state.</param>
-    public Task<ActivateVolumeReply> ActivateAsync(string reference, IStoragePool reader, Func<VolumeReply, bool> isActive, Func<Task<ActivateVolumeReply>> act, CancellationToken stop) =>
-        RunAsync(HookVerb.Activate, null, reader, async domain => await FindAsync(reference, reader) is { } there && !isActive(there) ? await DescribeAsync(HookVerb.Activate, domain, there) : null, act, stop);
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, IStoragePool reader, Func<VolumeReply, bool> isActive,
+        Func<Task<ActivateVolumeReply>> act, CancellationToken stop) =>
+        RunAsync(HookVerb.Activate, null, reader, async domain => await FindAsync(reference, reader) is { } there && !isActive(there)
+            ? await DescribeAsync(HookVerb.Activate, domain, there) : null, act, stop);
 
     /// <inheritdoc cref="ActivateAsync"/>
-    public Task<VolumeReply> DeactivateAsync(string reference, IStoragePool reader, Func<VolumeReply, bool> isActive, Func<Task<VolumeReply>> act, CancellationToken stop) =>
-        RunAsync(HookVerb.Deactivate, null, reader, async domain => await FindAsync(reference, reader) is { } there && isActive(there) ? await DescribeAsync(HookVerb.Deactivate, domain, there) : null, act, stop);
+    public Task<VolumeReply> DeactivateAsync(
+        string reference, IStoragePool reader, Func<VolumeReply, bool> isActive, Func<Task<VolumeReply>> act, CancellationToken stop) =>
+        RunAsync(HookVerb.Deactivate, null, reader, async domain => await FindAsync(reference, reader) is { } there && isActive(there)
+            ? await DescribeAsync(HookVerb.Deactivate, domain, there) : null, act, stop);
 
     /// <param name="describe">Describes the change; null if nothing will change, in which case no hooks run.</param>
     async Task<T> RunAsync<T>(
-        string verb, string? id, IStoragePool reader, Func<string, Task<HookedChange?>> describe, Func<Task<T>> act, CancellationToken stop, Func<RequestId, TaskReply?>? recall = null)
+        string verb, string? id, IStoragePool reader, Func<string, Task<HookedChange?>> describe, Func<Task<T>> act, CancellationToken stop,
+        Func<RequestId, TaskReply?>? recall = null)
     {
         if (hooks is null || !hooks.Exist)
         {
@@ -53,7 +63,8 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
         {
             var known = id is not null && RequestId.TryParse(id, out var request) ? recall?.Invoke(request) : null;
             // Skip the hooks if the request has already finished, possibly under a former SPM, or will change nothing.
-            if (known is { HasEnded: true } || await describe((await reader.AskAsync(new GetDomainRequest(), stop: stop)).Domain) is not { } wanted)
+            if (known is { HasEnded: true }
+                || await describe((await reader.AskAsync(new GetDomainRequest(), stop: stop)).Domain) is not { } wanted)
             {
                 return null;
             }
@@ -75,9 +86,11 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
     {
         CreateVolumeRequest asked => await NewAsync(verb, domain, asked.Volume, asked.Alias, reader),
         // Adding a template again is a change only if its alias or URI differs.
-        AddTemplateRequest asked => await FindAsync(asked.Template, reader) is { } there && there.Alias == asked.Alias && there.From?.Uri == asked.Uri
+        AddTemplateRequest asked =>
+            await FindAsync(asked.Template, reader) is { } there && there.Alias == asked.Alias && there.From?.Uri == asked.Uri
             ? null : new HookedChange(verb, domain, asked.Template, asked.Alias, null),
-        _ when HookVerb.VolumeOf(request) is { } reference => await FindAsync(reference, reader) is { } there ? await DescribeAsync(verb, domain, there) : null,
+        _ when HookVerb.VolumeOf(request) is { } reference =>
+            await FindAsync(reference, reader) is { } there ? await DescribeAsync(verb, domain, there) : null,
         _ => new HookedChange(verb, domain, Volume: null, Alias: null, Path: null),
     };
 

@@ -27,7 +27,8 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.MakeTemplate => new ImageLabels(work).MakeTemplateAsync(volume, change.ExpectedGeneration),
             VolumeChange.Rename to => new ImageLabels(work).RenameAsync(volume, to.Alias, change.ExpectedGeneration),
             VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, reporter, stop),
-            VolumeChange.DeleteSnapshot asked => DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, reporter, stop),
+            VolumeChange.DeleteSnapshot asked =>
+                DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, reporter, stop),
             VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, reporter, stop),
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
                 "only volumes on local storage can be reset on each activation. " +

@@ -15,7 +15,8 @@ sealed class ImageCollapse(ImageWork work, ImageMerge merge)
         while (work.Chain(work.Find(volume.Name)) is { Count: > 1 } chain)
         {
             var isLast = chain.Count == 2;
-            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null, new StepProgress(progress, whole.Count - chain.Count, whole.Count - 1), stop);
+            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null,
+                new StepProgress(progress, whole.Count - chain.Count, whole.Count - 1), stop);
             if (isLast)
             {
                 return below;

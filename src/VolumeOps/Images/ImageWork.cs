@@ -99,7 +99,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// </summary>
     public abstract Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, VolumeInfo volume, long toBytes = 0);
 
-    public void End(JournalRecord.Begun operation, OperationOutcome outcome) => journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
+    public void End(JournalRecord.Begun operation, OperationOutcome outcome) =>
+        journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
 
     /// <summary>Hands the operation, if it is still open, to the recovery of this SPM or the next.</summary>
     public void Leave(JournalRecord.Begun operation) => journal.Leave(operation);

@@ -66,7 +66,8 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
 
         try
         {
-            return await LeavesAsync() ? await target.SettleAsync([.. copied!.Select(volume => target.Find(volume.Uuid)!)]) : await ResumeAsync(reference);
+            return await LeavesAsync()
+                ? await target.SettleAsync([.. copied!.Select(volume => target.Find(volume.Uuid)!)]) : await ResumeAsync(reference);
         }
         finally
         {

@@ -21,7 +21,8 @@ sealed class DecisionStore(IControlArea controlArea)
         try
         {
             var copies = await ReadAsync(host, mayBeLost);
-            var next = new DecisionRecord(controlArea.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
+            var next = new DecisionRecord(
+                controlArea.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
             if (next.Operations.Count > DecisionRecord.MostOperations)
             {
                 throw Refusal.Unavailable(

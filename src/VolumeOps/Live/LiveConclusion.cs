@@ -222,7 +222,8 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
 
     /// <summary>Sets the backing file name if QEMU has died, and so may not have set it. A running QEMU does that itself.</summary>
     Task NameInHeaderAsync(VolumeInfo volume, Guid parent, LiveEnding how) => how != LiveEnding.Abandoned ? Task.CompletedTask
-        : imager.Content.SetBackingAsync(work.Layer(volume), parent == Guid.Empty ? null : work.Layer(work.Find($"{parent}")), work.MayWrite, CancellationToken.None);
+        : imager.Content.SetBackingAsync(
+            work.Layer(volume), parent == Guid.Empty ? null : work.Layer(work.Find($"{parent}")), work.MayWrite, CancellationToken.None);
 
     async Task DeleteAsync(VolumeInfo volume)
     {

@@ -56,7 +56,8 @@ sealed class LiveOperations
         return new LiveStepReply(step.Task);
     }
 
-    public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.CreateSnapshot asked) => RunOfflineAsync(operation => Stopped.TakeAsync(asked, operation));
+    public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.CreateSnapshot asked) =>
+        RunOfflineAsync(operation => Stopped.TakeAsync(asked, operation));
 
     public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => RunOfflineAsync(operation => Stopped.RevertAsync(asked, operation));
 
@@ -71,7 +72,8 @@ sealed class LiveOperations
         finally
         {
             // No QEMU has updated the header, so conclude as Abandoned, which writes it.
-            await SerializedAsync(() => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
+            await SerializedAsync(
+                () => Open().Contains(operation) ? conclusion.EndAsync(operation, LiveEnding.Abandoned) : Task.CompletedTask);
         }
         return work.Find($"{top}");
     }

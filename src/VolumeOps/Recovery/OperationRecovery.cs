@@ -65,7 +65,8 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
         try
         {
             var outcome = await rules[operation.Kind].EndAsync(operation);
-            log.Info($"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "rolled back")}");
+            log.Info(
+                $"{Describe(operation)} was interrupted and is now {(outcome == OperationOutcome.Done ? "completed" : "rolled back")}");
             waitsFor.TryRemove(operation.Operation, out _);
         }
         catch (Exception later)

@@ -154,7 +154,9 @@ public sealed class StorageProbeTests
         return (host, volume);
     }
 
-    static async Task<StorageHealth> ProbeAsync(TestHost host, Guid volume) => await host.Probe.ProbeAsync(new VolumeKey(host.Domain.Uuid, volume), CancellationToken.None);
+    static async Task<StorageHealth> ProbeAsync(TestHost host, Guid volume) =>
+        await host.Probe.ProbeAsync(new VolumeKey(host.Domain.Uuid, volume), CancellationToken.None);
 
-    static async Task<string> WhyAsync(TestHost host, Guid volume) => Assert.IsType<StorageHealth.Broken>(await ProbeAsync(host, volume)).Reason;
+    static async Task<string> WhyAsync(TestHost host, Guid volume) =>
+        Assert.IsType<StorageHealth.Broken>(await ProbeAsync(host, volume)).Reason;
 }

@@ -6,14 +6,16 @@ namespace OvirtSpm.Block.Tests.Activation;
 public class TailStepTests
 {
     static readonly TimeSpan limit = TimeSpan.FromSeconds(20);
-    static readonly TailState quiet = new(default, TimeSpan.Zero, IsShaped: true, IsDropped: false, Reshaping: null, IsAsking: false, PoolFull: false);
+    static readonly TailState quiet = new(
+        default, TimeSpan.Zero, IsShaped: true, IsDropped: false, Reshaping: null, IsAsking: false, PoolFull: false);
     static readonly TailState held = quiet with { Waiting = new InFlight(0, 3) };
 
     /// Everything that a look can show.
     static IEnumerable<TailState> Looks() =>
         from reads in new[] { 0, 1 } from writes in new[] { 0, 2 } from waited in new[] { 0, 19, 20, 60 } from isShaped in new[] { false, true } from isDropped in new[] { false, true }
         from reshaping in new double?[] { null, 0.1, 1 } from isAsking in new[] { false, true } from poolFull in new[] { false, true }
-        select new TailState(new InFlight(reads, writes), TimeSpan.FromSeconds(waited), isShaped, isDropped, reshaping is { } s ? TimeSpan.FromSeconds(s) : null, isAsking, poolFull);
+        select new TailState(new InFlight(reads, writes), TimeSpan.FromSeconds(waited), isShaped, isDropped,
+            reshaping is { } s ? TimeSpan.FromSeconds(s) : null, isAsking, poolFull);
 
     /// R16
     [Fact]

@@ -55,7 +55,8 @@ public sealed class BadVolumesTests
                 ("extend", () => term.Extension.ExtendAsync(new ExtendVolumeRequest(512 << 20, null, null, null) { Volume = $"{above}" })),
                 ("reduce", () => term.Images.ChangeAsync(new VolumeChange.Reduce { Volume = $"{above}" }, null, CancellationToken.None)),
                 ("merge", () => term.Images.ChangeAsync(new VolumeChange.Merge { Volume = $"{above}" }, null, CancellationToken.None)),
-                ("template", () => term.Images.ChangeAsync(new VolumeChange.MakeTemplate { Volume = $"{above}" }, null, CancellationToken.None)),
+                ("template", () =>
+                    term.Images.ChangeAsync(new VolumeChange.MakeTemplate { Volume = $"{above}" }, null, CancellationToken.None)),
                 ("snapshot", () => term.Creation.CreateAsync(TestTerm.Request(Guid.NewGuid(), bytes: 0) with { Parent = $"{above}" })),
                 ("activate", async () => await (await TestHost.JoinAsync(term.Lun.OpenAgain(), 3)).Activator.ActivateAsync($"{above}", readOnly: false)),
             })

@@ -35,7 +35,8 @@ public sealed class VolumeFactsTests
         var generation = 0;
         foreach (var change in new VolumeChange[]
         {
-            new VolumeChange.Rename("a"), new VolumeChange.Set(Description: "b"), new VolumeChange.Resize(2L << 30), new VolumeChange.Reduce(), new VolumeChange.MakeTemplate(),
+            new VolumeChange.Rename("a"), new VolumeChange.Set(Description: "b"), new VolumeChange.Resize(2L << 30),
+            new VolumeChange.Reduce(), new VolumeChange.MakeTemplate(),
         })
         {
             var wrong = await Assert.ThrowsAsync<Refusal>(() => ChangeAsync(term, volume, change with { ExpectedGeneration = generation + 1 }));

@@ -149,7 +149,8 @@ public class EventRingTests
                 disk.Write(drawn.more == 1 ? writer : disk.Begin(epoch + 3), EventDisk.Entry(++number, new string('a', 5000)));
                 Assert.True(HasNews());
 
-                bool HasNews() => EventRing.NextBlockRanges(known.EndBytes).Any(place => disk.Find(place.OffsetBytes, place.LengthBytes).Any(block => block.Number > known.Last));
+                bool HasNews() => EventRing.NextBlockRanges(known.EndBytes)
+                    .Any(place => disk.Find(place.OffsetBytes, place.LengthBytes).Any(block => block.Number > known.Last));
             },
             cases: 60);
 

@@ -100,7 +100,8 @@ public sealed class GuestPauseTests : IDisposable
         await using var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 4 * MiB);
         await FailsAsync(disk, run);
         Assert.Equal("io-error", (await qemu.ExecuteAsync("query-status")).GetProperty("status").GetString());
-        await run.UntilAsync(state => state is { IsPausedOnError: true } && state.Detail.Contains("the disk fails"), "standing, with the reason");
+        await run.UntilAsync(
+            state => state is { IsPausedOnError: true } && state.Detail.Contains("the disk fails"), "standing, with the reason");
 
         disk.Fails = false;
         await GuestIsDoneAsync(run);
@@ -143,7 +144,9 @@ public sealed class GuestPauseTests : IDisposable
     /// In the midst of the guest's writes.
     private async Task FailsAsync(QemuNbdDisk disk, QemuWatchRun run)
     {
-        await run.UntilAsync(state => state is { IsPausedOnError: true, RunStatus: "io-error", Disks: [{ Failed: true, PausedForSpace: false }] }, "standing on an error");
+        await run.UntilAsync(
+            state => state is { IsPausedOnError: true, RunStatus: "io-error", Disks: [{ Failed: true, PausedForSpace: false }] },
+            "standing on an error");
         Assert.True(disk.Fails);
         Assert.DoesNotContain('!', Serial());
         Assert.InRange(Serial().Length, 1, (int)EndSector / BootSectorGuest.SectorsPerWrite - 1);

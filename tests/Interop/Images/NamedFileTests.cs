@@ -37,7 +37,8 @@ public sealed class NamedFileTests
         using var place = ScratchDirectory.Create(Path.GetTempPath(), QemuImager.SocketPrefix);
         ToolUser.AdmitTo(place.Path);
         Task<string> CopyAsync(bool makesFiles) => QemuCommand.RunAsync(
-            "copying a file", place.Path, ["convert", "-f", "raw", "-O", "raw", secret, "copy"], null, TestContext.Current.CancellationToken, createsFiles: makesFiles);
+            "copying a file", place.Path, ["convert", "-f", "raw", "-O", "raw", secret, "copy"], null,
+            TestContext.Current.CancellationToken, createsFiles: makesFiles);
 
         var refused = await Assert.ThrowsAsync<Refusal>(() => CopyAsync(makesFiles: false));
         Assert.Contains("Permission denied", refused.Message, StringComparison.Ordinal);

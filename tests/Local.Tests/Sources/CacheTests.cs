@@ -109,7 +109,8 @@ public sealed class CacheTests : IDisposable
     {
         Array.Clear(content, MiB, MiB);
         var cache = Open();
-        await new BackgroundFetch(cache, file!, source!, TimeProvider.System, NullLogger.Instance).RunAsync(TestContext.Current.CancellationToken);
+        await new BackgroundFetch(cache, file!, source!, TimeProvider.System, NullLogger.Instance)
+            .RunAsync(TestContext.Current.CancellationToken);
         Assert.Equal((0, template.Openings), (file!.Missing, template.Closings));
         var read = template.Reads;
         Assert.Equal(content, (await ReadAsync(cache, 0, (3 * MiB) + 8192)).Take(content.Length));

@@ -60,7 +60,8 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         storage.Verdict = new StorageHealth.Healthy();
         Pass(2);
         Assert.Equal(["cont"], guest.Acts);
-        Assert.Equal((false, false, "running", ""), (watch.State.IsPausedOnError, watch.State.Disks[0].Failed, watch.State.RunStatus, watch.State.Detail));
+        Assert.Equal((false, false, "running", ""),
+            (watch.State.IsPausedOnError, watch.State.Disks[0].Failed, watch.State.RunStatus, watch.State.Detail));
         Assert.Equal((1, 1), (counted["spm_guest_pauses storage"], counted["spm_guest_resumes storage"]));
         Assert.Equal(0, counted["spm_guest_resumes space"]);
     }

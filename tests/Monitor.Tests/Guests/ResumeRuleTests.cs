@@ -35,7 +35,8 @@ public class ResumeRuleTests
 
     [Fact]
     public void Stands_while_one_disks_storage_is_broken() => Assert.Contains("vdd stopped with an I/O error: the path is gone", Left(
-        "io-error", [Sick, Sick with { Name = "vdd", NodeName = "sick2" }], _ => null, node => node == "sick" ? new StorageHealth.Healthy() : Broken));
+        "io-error", [Sick, Sick with { Name = "vdd", NodeName = "sick2" }], _ => null,
+        node => node == "sick" ? new StorageHealth.Healthy() : Broken));
 
     [Fact]
     public void Leaves_an_error_of_storage_that_is_not_ours_to_others() =>
@@ -48,7 +49,8 @@ public class ResumeRuleTests
     [InlineData(false, true, "is still waiting for space")]
     public void A_mixed_pause_ends_when_both_causes_have(bool space, bool storage, string? reason)
     {
-        var verdict = ResumeRule.Decide("io-error", [Ours, Sick], node => node == "ours" ? space : null, _ => storage ? new StorageHealth.Healthy() : Broken);
+        var verdict = ResumeRule.Decide(
+            "io-error", [Ours, Sick], node => node == "ours" ? space : null, _ => storage ? new StorageHealth.Healthy() : Broken);
         if (reason is null)
             Assert.IsType<ResumeDecision.Continue>(verdict);
         else
@@ -68,8 +70,10 @@ public class ResumeRuleTests
     public void Never_continues_what_somebody_else_stopped(string status) =>
         Assert.Contains(status, Left(status, [Ours, Sick], _ => true, _ => new StorageHealth.Healthy()));
 
-    private static StorageHealth? NotLookedAt(string node) => throw new InvalidOperationException($"no I/O failed, yet the storage of {node} was asked for");
+    private static StorageHealth? NotLookedAt(string node) =>
+        throw new InvalidOperationException($"no I/O failed, yet the storage of {node} was asked for");
 
-    private static string Left(string status, DeviceStatus[] devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?>? storage = null) =>
+    private static string Left(
+        string status, DeviceStatus[] devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?>? storage = null) =>
         Assert.IsType<ResumeDecision.Leave>(ResumeRule.Decide(status, devices, hasSpace, storage ?? NotLookedAt)).Reason;
 }

@@ -101,7 +101,8 @@ public class PoolScenarioTests(ITestOutputHelper output)
             var world = new PoolWorld(3, seed);
             new PoolClient(world, volumes: 4).Begin();
             world.RunUntil(w => w.Acknowledgements > 20, Minute, "the first extends");
-            world.RunUntil(w => w.Leader is { LeadingTerm.Fence.OldestStepAge.Ticks: 0 } idle && !idle.Path.WritesOut.Any(), Minute, "a moment between two commits");
+            world.RunUntil(w => w.Leader is { LeadingTerm.Fence.OldestStepAge.Ticks: 0 } idle && !idle.Path.WritesOut.Any(), Minute,
+                "a moment between two commits");
             var paused = world.Leader!;
             paused.Pause();
             world.RunUntil(w => w.Leader is { } now && now != paused, world.Domain.Timing.FailoverBound, "a new SPM");

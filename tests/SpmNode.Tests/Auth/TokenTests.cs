@@ -68,7 +68,8 @@ public sealed class TokenTests
             Assert.Contains("a program on another machine may not access",
                 (await Assert.ThrowsAsync<Refusal>(() => here.AskAsync(new ListVolumesRequest()))).Message, StringComparison.Ordinal);
         }
-        Assert.Equal(RefusalCode.Invalid, Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isForeign: false, "x")).Code);
+        Assert.Equal(RefusalCode.Invalid,
+            Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isForeign: false, "x")).Code);
     }
 
     /// On a busy machine the handshake took longer than a machine has to answer, and the command asked whether that machine was up.

@@ -35,7 +35,8 @@ public class NodeLogTests
     [InlineData(null)]
     [InlineData("")]
     [InlineData("1:2")]
-    public void The_journal_reads_only_the_stream_that_the_variable_names(string? variable) => Assert.False(JournalStream.IsStandardError(variable));
+    public void The_journal_reads_only_the_stream_that_the_variable_names(string? variable) =>
+        Assert.False(JournalStream.IsStandardError(variable));
 
     [Fact]
     public void The_stream_is_named_by_its_device_and_inode()

@@ -18,7 +18,8 @@ public sealed class PoolHooksTests
 
     PoolHooks Told => field ??= new PoolHooks(hooks, volume => Task.FromResult<string?>($"/disks/{volume.Alias}"));
 
-    Task<VolumeReply> RenameAsync(string? id, Func<RequestId, TaskReply?>? recall = null) => Told.AskAsync(new VolumeChange.Rename("new") { Volume = "disk", Request = id }, look, () =>
+    Task<VolumeReply> RenameAsync(string? id, Func<RequestId, TaskReply?>? recall = null) =>
+        Told.AskAsync(new VolumeChange.Rename("new") { Volume = "disk", Request = id }, look, () =>
     {
         acts++;
         return Task.FromResult(Volume with { Alias = "new" });

@@ -118,7 +118,8 @@ public class HoldSupervisionTests
     public void All_of_it_is_over_before_the_deadline_and_leaves_room_for_two_renewals(int seconds)
     {
         var t = TimeSpan.FromSeconds(seconds);
-        Assert.True(TimeSpan.Zero < HoldPlan.KillSelfAt(t) && HoldPlan.KillSelfAt(t) < HoldPlan.KillAt(t) && HoldPlan.KillAt(t) < HoldPlan.TerminateAt(t));
+        Assert.True(TimeSpan.Zero < HoldPlan.KillSelfAt(t) && HoldPlan.KillSelfAt(t) < HoldPlan.KillAt(t)
+            && HoldPlan.KillAt(t) < HoldPlan.TerminateAt(t));
         // A renewal every 2 T + 0.5 s, which may itself take T to read and T to write.
         Assert.True((8 * t) - HoldPlan.TerminateAt(t) > (2 * t) + TimeSpan.FromSeconds(0.5) + (2 * t));
     }

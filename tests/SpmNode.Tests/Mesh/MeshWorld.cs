@@ -91,12 +91,14 @@ sealed class MeshHost : IMeshDirectory
     public Peer? Peer => Node.System is { } system && system.HostGeneration == Self
         ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
 
-    public Peer? Find(HostGeneration generation) => world.Hosts.Select(host => host.Peer).FirstOrDefault(peer => peer?.HostGeneration == generation);
+    public Peer? Find(HostGeneration generation) =>
+        world.Hosts.Select(host => host.Peer).FirstOrDefault(peer => peer?.HostGeneration == generation);
 
     public Peer? At(string url) => world.Hosts.FirstOrDefault(host => host.Url == url)?.Peer;
 
     public bool IsOver(HostGeneration generation) =>
-        world.Over.ContainsKey(generation) || world.Hosts.Any(host => host.Number == generation.Host && host.Generation > generation.Generation);
+        world.Over.ContainsKey(generation)
+            || world.Hosts.Any(host => host.Number == generation.Host && host.Generation > generation.Generation);
 
     public bool Knows(string key) => world.Hosts.Any(host => host.IsKnown && host.Key.Hash == key);
 

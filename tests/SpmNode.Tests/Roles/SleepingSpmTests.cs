@@ -33,7 +33,8 @@ public sealed class SleepingSpmTests : IAsyncDisposable
             await UntilAsync(role.NextPoll);
         }
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
-        Assert.Equal("its machine is going to sleep", (await role.HandleNoticeAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
+        Assert.Equal(
+            "its machine is going to sleep", (await role.HandleNoticeAsync(new HandOverNotice(HandOverStage.Prepare, 2, 9, 1))).Why);
         gate.Open();
         await UntilAsync(() => role.Term is not null);
     }

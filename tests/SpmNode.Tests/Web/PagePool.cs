@@ -64,7 +64,8 @@ sealed class PagePool : IOtherHosts
     {
         Interlocked.Increment(ref othersAsked);
         var host = Hosts.Single(host => url == $"http://192.0.2.{host.Id}:7400");
-        return host.State == "live" && host.Reached ? Task.FromResult(new HostReport(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
+        return host.State == "live" && host.Reached
+            ? Task.FromResult(new HostReport(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
             : throw Refusal.Unavailable($"no answer from {url}: Connection refused. Is the node running there?");
     }
 

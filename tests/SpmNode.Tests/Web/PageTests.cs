@@ -179,7 +179,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var changes = pool.Node.Asked.ToArray().OfType<ITaskRequest>().ToList();
         Assert.True(changes is
         [
-            CreateVolumeRequest { Alias: "größer", VirtualSizeBytes: 20L << 30, Unique: true }, VolumeChange.CreateSnapshot { Snapshot: "new" },
+            CreateVolumeRequest { Alias: "größer", VirtualSizeBytes: 20L << 30, Unique: true },
+            VolumeChange.CreateSnapshot { Snapshot: "new" },
             VolumeChange.Resize { VirtualSizeBytes: 50L << 30 }, VolumeChange.DeleteSnapshot { Snapshot: "old" },
             DeleteVolumeRequest { WithSnapshots: true },
         ], string.Join('\n', changes));

@@ -52,9 +52,11 @@ sealed class NbdClient : IAsyncDisposable
     /// <param name="withMap">Negotiate block status, if the server supports it.</param>
     /// <param name="context">The meta context for block status; null for <c>base:allocation</c>.</param>
     /// <inheritdoc cref="ConnectAsync(string, string, CancellationToken)"/>
-    public static async Task<NbdClient> ConnectAsync(EndPoint endpoint, string name, string export, bool withMap, CancellationToken stop, string? context = null)
+    public static async Task<NbdClient> ConnectAsync(
+        EndPoint endpoint, string name, string export, bool withMap, CancellationToken stop, string? context = null)
     {
-        var socket = endpoint is UnixDomainSocketEndPoint ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
+        var socket = endpoint is UnixDomainSocketEndPoint
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
         try
         {
             await socket.ConnectAsync(endpoint, stop);

@@ -74,7 +74,8 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <returns>Null for a full backup.</returns>
     static Checkpoint? BaseOf(LiveDisk disk, string? since, string? task)
     {
-        var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsComplete).Select(Checkpoint.Of).OfType<Checkpoint>().OrderBy(one => one.UnixMilliseconds).ToList();
+        var whole = disk.Image.Bitmaps.Where(bitmap => bitmap.IsComplete).Select(Checkpoint.Of).OfType<Checkpoint>()
+            .OrderBy(one => one.UnixMilliseconds).ToList();
         var called = disk.Top.Alias ?? disk.Top.Name;
         return since is null ? whole.Find(one => one.Task == task) : whole.FindLast(one => one.Name == since) ?? throw Refusal.NotFound(
             $"checkpoint '{since}' of disk '{called}' was lost or never existed. Create a full backup: omit --since. "

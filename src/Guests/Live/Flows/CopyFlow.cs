@@ -212,5 +212,8 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     OpenImage TargetOf(LiveGuest guest, BlockGraph graph, VolumeInfo marked) => graph.Images.FirstOrDefault(image => IsTarget(guest, image, marked))
         ?? throw Refusal.Conflict($"the target of the copy is no longer active for guest '{guest.Name}'.");
 
-    void ReportPause() => Work.Status = Work.Status with { PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+    void ReportPause() => Work.Status = Work.Status with
+    {
+        PauseMilliseconds = writesWaitSince is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null,
+    };
 }

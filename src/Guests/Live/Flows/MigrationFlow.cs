@@ -99,7 +99,10 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await ActivateNodesAsync(guest);
         }
-        Work.Status = Work.Status with { PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null };
+        Work.Status = Work.Status with
+        {
+            PauseMilliseconds = arrivedAt is { } since ? Math.Round(Host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) : null,
+        };
         Work.SaveBestEffort(Work.Note with { IsDone = true, MustContinue = false });
     }
 

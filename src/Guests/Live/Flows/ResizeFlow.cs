@@ -53,7 +53,8 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             Work.Failure = Refusal.Conflict($"{refused.Message}. The disk keeps its size.");
         }
-        Work.SaveBestEffort(image?.SizeBytes >= volume.Slot!.CapacityBytes ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
+        Work.SaveBestEffort(image?.SizeBytes >= volume.Slot!.CapacityBytes
+            ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
     }
 
     public override Task AbandonAsync(TaskVolumes pool)

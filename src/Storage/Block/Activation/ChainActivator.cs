@@ -107,7 +107,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
             }
-            if (!force && activator.Find(volume) is { Export.IsClosed: false } there && await there.Served.UsersAsync(CloseTimeout) is { Count: > 0 } programs)
+            if (!force && activator.Find(volume) is { Export.IsClosed: false } there
+                && await there.Served.UsersAsync(CloseTimeout) is { Count: > 0 } programs)
             {
                 throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
             }
@@ -149,7 +150,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         try
         {
             await (use == LayerUse.Yielded ? activator.Modes.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
-            await activator.Modes.SetAccessAsync(volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
+            await activator.Modes.SetAccessAsync(
+                volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
             _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
         }
         finally

@@ -42,7 +42,8 @@ sealed class VolumeExporter(
         var group = view.Group;
         maps.RefuseFenced(group);
         var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
-        var mayBecomeWritable = isManaged || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
+        var mayBecomeWritable = isManaged
+            || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;
         var table = domain.Devices.Table(group, group.Find(volume.Name)!);
         var (size, nominal) = (SizeOf(volume, group), DomainView.NominalBytes(volume, group.ExtentSizeBytes));
         var socket = SocketOf(volume.Uuid);

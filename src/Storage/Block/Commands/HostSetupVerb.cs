@@ -36,7 +36,8 @@ static class HostSetupVerb
                 throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --lun."
                     : "specify --lun once for each LUN of the pool.");
             }
-            var plan = back ? HostSetup.Undo(folder.Read()) : HostSetup.Plan(folder.Read(), await LvmLuns.InspectAsync(luns, parsed.GetValue(sectorSize)));
+            var plan = back ? HostSetup.Undo(folder.Read())
+                : HostSetup.Plan(folder.Read(), await LvmLuns.InspectAsync(luns, parsed.GetValue(sectorSize)));
             var written = plan is HostPlan.Change && parsed.GetValue(yes);
             if (plan is HostPlan.Change change && written)
             {

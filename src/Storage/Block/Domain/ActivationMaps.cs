@@ -199,7 +199,8 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             if (owner.MachineId != self.MachineId)
             {
                 throw Refusal.Conflict(
-                    $"host id {hostId} has volumes active on machine {owner.MachineId}; only that machine may clear them. Give this node another host id.");
+                    $"host id {hostId} has volumes active on machine {owner.MachineId}; only that machine may clear them. Give this "
+                    + "node another host id.");
             }
         }
         for (var part = 0; part < own.Parts.Count; part++)

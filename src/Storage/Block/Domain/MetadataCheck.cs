@@ -22,7 +22,9 @@ static class MetadataCheck
         var reference = read.Group ?? read.Copies.Select(Parsed).FirstOrDefault(group => group is not null);
         foreach (var copy in read.Copies)
         {
-            findings.Add(new(copy.State is CopyState.Current or CopyState.Ignored, $"{copy.PvName}, metadata area at byte {copy.AreaOffsetBytes}", Describe(copy)));
+            findings.Add(
+                new(copy.State is CopyState.Current or CopyState.Ignored, $"{copy.PvName}, metadata area at byte {copy.AreaOffsetBytes}",
+                    Describe(copy)));
             if (reference is not null && copy.State is not CopyState.Current && Parsed(copy) is { } other)
             {
                 findings.AddRange(MetadataDifference.Between(reference, other).Select(line => new Finding(false, $"{copy.PvName}, difference", line)));

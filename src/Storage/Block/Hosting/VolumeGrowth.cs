@@ -36,7 +36,8 @@ sealed class VolumeGrowth(
     }
 
     /// <returns>The reply that was loaded, or the refusal.</returns>
-    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryGrowAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator = false)
+    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryGrowAsync(
+        Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator = false)
     {
         var asked = Refusals?.Now;
         var answer = await TryOnceAsync(volume, absoluteBytes, stop, byOperator);
@@ -61,7 +62,8 @@ sealed class VolumeGrowth(
     }
 
     /// <remarks>Returns refusals instead of throwing them, because without an SPM every guest is refused several times a second.</remarks>
-    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryOnceAsync(Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator)
+    async Task<(ExtendVolumeReply? Reply, Refusal? Refusal)> TryOnceAsync(
+        Guid volume, long absoluteBytes, CancellationToken stop, bool byOperator)
     {
         var route = leader();
         if (route is LeaderRoute.None none)
@@ -95,7 +97,8 @@ sealed class VolumeGrowth(
         }
         catch (Refusal refusal)
         {
-            return (null, refusal.TransportError is { } why && route is LeaderRoute.There { Silence: { } spm } ? Refusal.Unavailable(spm.Describe(why)) : refusal);
+            return (null, refusal.TransportError is { } why && route is LeaderRoute.There { Silence: { } spm }
+                ? Refusal.Unavailable(spm.Describe(why)) : refusal);
         }
     }
 

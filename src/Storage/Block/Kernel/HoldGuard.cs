@@ -81,7 +81,8 @@ sealed class HoldGuard : IDisposable
     /// <param name="maps">The UUID prefix of the domain's maps.</param>
     /// <param name="isServing">Whether the node is handling held writes itself. Heartbeats are sent only while it is.</param>
     /// <exception cref="Refusal">The shell cannot be started, or a tool is missing.</exception>
-    public static HoldGuard Start(TimeSpan holdLimit, string lockFile, string maps, Func<bool> isServing, TimeProvider clock, ILogger log, string dmsetup = "dmsetup")
+    public static HoldGuard Start(
+        TimeSpan holdLimit, string lockFile, string maps, Func<bool> isServing, TimeProvider clock, ILogger log, string dmsetup = "dmsetup")
     {
         var restartWait = holdLimit < LongestWait - holdLimit ? holdLimit : LongestWait - holdLimit;
         var silence = restartWait > MinSilence ? restartWait : MinSilence;

@@ -18,7 +18,8 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
             {
                 return null;
             }
-            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
+            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid
+                && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
                 ? MultipathMap.Parse(state.Name, wwid, state.Table, state.Status, NameOf)
                 : null;
         }

@@ -18,7 +18,8 @@ static class DeviceFilter
     /// one name is rejected and none is accepted.
     /// </summary>
     /// <returns>Whether the device is rejected and, if a pattern explicitly accepts it, that pattern and the matching name.</returns>
-    public static (bool Rejected, string? AcceptedBy, string? AcceptedName) Evaluate(IReadOnlyList<string> patterns, IReadOnlyList<string> names)
+    public static (bool Rejected, string? AcceptedBy, string? AcceptedName) Evaluate(
+        IReadOnlyList<string> patterns, IReadOnlyList<string> names)
     {
         var rejected = false;
         foreach (var name in names)

@@ -37,7 +37,8 @@ sealed class BlockStoragePool : LeadingPool
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
-        removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync, (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
+        removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync,
+            (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
         disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(

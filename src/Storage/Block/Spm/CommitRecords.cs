@@ -62,7 +62,8 @@ static class CommitRecords
         var hasNewTags = before is null || before.Tags != after.Tags;
         var recordsTags = hasNewTags && after.Tags.Sum(tag => tag.Length + 2) <= MaxTagBytes;
         var tags = recordsTags ? new EquatableList<string>(after.Tags) : (EquatableList<string>?)null;
-        var runs = after.Segments.Where(segment => segment.EndExtent > had && segment.IsLinear).Select(segment => RunAfter(segment, had)).ToList();
+        var runs = after.Segments.Where(segment => segment.EndExtent > had && segment.IsLinear).Select(segment => RunAfter(segment, had))
+            .ToList();
         for (var at = 0; at < runs.Count || (at == 0 && tags is not null); at += MaxRunsPerRecord)
         {
             var part = runs.Skip(at).Take(MaxRunsPerRecord).ToImmutableArray();

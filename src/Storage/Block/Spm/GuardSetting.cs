@@ -39,6 +39,7 @@ static class GuardSetting
             $"the guard was not turned on: {why}. oVirt hosts discover domains through lvm2 and would no longer find this one. " +
             "Hide the LUN from lvm2 on each host instead: 'spm host setup'.");
 
-    static async Task<string?> ForeignHostAsync(Func<Task<IReadOnlyList<HostHolder>>> foreignHosts) => await foreignHosts() is [var first, ..]
+    static async Task<string?> ForeignHostAsync(Func<Task<IReadOnlyList<HostHolder>>> foreignHosts) =>
+        await foreignHosts() is [var first, ..]
         ? $"{first.Name} is held by a program without a host record: oVirt, or a node that is just starting" : null;
 }

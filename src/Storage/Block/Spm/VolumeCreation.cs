@@ -244,7 +244,8 @@ sealed class VolumeCreation(
                 break;
             case (ImageOrigin.FileOf { Source: var file }, _):
                 var target = await TargetAsync(wanted, segments, file.VirtualSizeBytes);
-                await FillAndGrowAsync(wanted, target, (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                await FillAndGrowAsync(wanted, target,
+                    (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
                 break;
             case (ImageOrigin.Sent { Upload: var upload }, _):
                 await FillAndGrowAsync(wanted, await TargetAsync(wanted, segments, upload.SizeBytes), async (into, grow) =>

@@ -19,7 +19,8 @@ sealed class VolumeRemoval(
     /// <param name="wipe">Zero the volume first, so that the next user of its extents cannot read the data.</param>
     /// <param name="discard">Discard the extents, so that the storage can reclaim them.</param>
     /// <param name="fraction">Receives the fraction that has been wiped or discarded, from 0 to 1.</param>
-    public async Task<DeleteVolumeReply> DeleteAsync(string reference, RequestId? id = null, bool wipe = false, bool discard = false, IProgress<double>? fraction = null)
+    public async Task<DeleteVolumeReply> DeleteAsync(
+        string reference, RequestId? id = null, bool wipe = false, bool discard = false, IProgress<double>? fraction = null)
     {
         var volume = term.Volumes.Find(reference);
         return await ExclusivelyAsync(volume, () => DeleteAsync(volume, id, wipe, discard, fraction));
@@ -94,7 +95,8 @@ sealed class VolumeRemoval(
 
     /// <summary>Completes an abandoned deletion if no activation map lists the volume, and otherwise removes the mark.</summary>
     /// <remarks>A volume marked for wiping is never restored, because it may be partly zeroed.</remarks>
-    public Task<OperationOutcome> ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation) => ExclusivelyAsync(volume, () => ResumeLockedAsync(volume, operation));
+    public Task<OperationOutcome> ResumeAsync(VolumeInfo volume, JournalRecord.Begun operation) =>
+        ExclusivelyAsync(volume, () => ResumeLockedAsync(volume, operation));
 
     async Task<OperationOutcome> ResumeLockedAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
@@ -192,7 +194,8 @@ sealed class VolumeRemoval(
     /// A discard also sets the mark for wiping, so that recovery zeroes a partly discarded volume instead of restoring it.
     /// </remarks>
     /// <returns>The devices that do not support discard.</returns>
-    async Task<IReadOnlyList<string>> EmptyAsync(Guid uuid, JournalRecord.Begun operation, bool zero, bool discard, IProgress<double>? fraction = null)
+    async Task<IReadOnlyList<string>> EmptyAsync(
+        Guid uuid, JournalRecord.Begun operation, bool zero, bool discard, IProgress<double>? fraction = null)
     {
         var volume = term.Volumes.Find(uuid)!;
         term.Domain.Devices.Require(term.Volumes.Group, volume.Name);

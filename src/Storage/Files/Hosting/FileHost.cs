@@ -20,7 +20,8 @@ sealed class FileHost(
     public RequestHandlers Reading => field ??= ShareReader.HandlersOf(() => FileStorage.OpenAsync(domain.Share), () => Task.FromResult(domain), new EventView(new EventArea(domain)));
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(there => new ActiveVolumeReply(
-        $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MaxBytes(there), 0, 0, there.IsExclusive))];
+        $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MaxBytes(there), 0, 0,
+        there.IsExclusive))];
 
     public IEnumerable<WarningReply> Warnings => [];
 
@@ -106,5 +107,6 @@ sealed class FileHost(
     public Task<ExtendVolumeReply> ExtendHereAsync(string reference, long sizeBytes) => throw Refusal.Conflict(
         $"volume {reference} grows automatically.");
 
-    static long MaxBytes(ActiveFile there) => there.File.Info.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : there.File.Info.AllocatedBytes;
+    static long MaxBytes(ActiveFile there) =>
+        there.File.Info.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : there.File.Info.AllocatedBytes;
 }

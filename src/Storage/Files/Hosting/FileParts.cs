@@ -23,10 +23,14 @@ static class FileParts
             path => activator.FindByPath(node.Links.Resolve(path)) is { } active ? new VolumeKey(domain.Uuid, active.Volume) : null,
             new WaitingGuests(
                 $"the file system of {domain.Path}", async () => (await domain.Share.SpaceAsync()).FreeBytes,
-                volume => volume.Domain == domain.Uuid && activator.Find(volume.Volume) is { File.Info.Slot: { } slot } ? FileSpace.MaxBytes(slot.CapacityBytes) : null, refusals, ThisHost.BootClock), new FileProbe(domain, membership, activator, ThisHost.BootClock), GrowthPolicy.Default, ThisHost.BootClock,
+                volume =>
+                    volume.Domain == domain.Uuid && activator.Find(volume.Volume) is { File.Info.Slot: { } slot }
+                        ? FileSpace.MaxBytes(slot.CapacityBytes) : null, refusals, ThisHost.BootClock),
+                            new FileProbe(domain, membership, activator, ThisHost.BootClock), GrowthPolicy.Default, ThisHost.BootClock,
             new MonitorInstruments(node.Metrics.Meter), log)
         {
-            Store = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, GrowsAlone = volume => activator.Find(volume)?.File.Info.AllocatedBytes ?? 0,
+            Store = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history,
+            GrowsAlone = volume => activator.Find(volume)?.File.Info.AllocatedBytes ?? 0,
             Libvirt = new SystemLibvirt(ThisHost.BootClock),
         };
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };

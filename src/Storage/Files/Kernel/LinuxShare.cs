@@ -75,7 +75,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) => ChangeAsync(path, $"{At(path)} cannot be created", () =>
+    public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) =>
+        ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
         using var file = System.IO.File.OpenHandle(At(path), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.SetLength(file, sizeBytes);
@@ -234,7 +235,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return new ControlDevice(ControlDevice.OpenDevice(At(path), readOnly, sectorSize));
     }
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) => VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes);
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
+        VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes);
 
     public void Dispose()
     {

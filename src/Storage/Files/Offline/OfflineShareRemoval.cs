@@ -35,7 +35,8 @@ sealed class OfflineShareRemoval(Func<IShare> open, IShare parent, OfflinePorts 
     /// <returns>False if there was nothing to delete.</returns>
     public static async Task<bool> FinishAsync(IShare parent, string folder)
     {
-        if (!Guid.TryParseExact(folder, "D", out var domain) || await parent.StatAsync(folder) is not null || await parent.StatAsync(GoneName(domain)) is null)
+        if (!Guid.TryParseExact(folder, "D", out var domain) || await parent.StatAsync(folder) is not null
+            || await parent.StatAsync(GoneName(domain)) is null)
         {
             return false;
         }

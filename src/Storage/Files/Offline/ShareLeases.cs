@@ -55,7 +55,10 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         {
             foreach (var (file, bytes) in DomainFiles.OfLeases(geometry))
             {
-                var there = await share.StatAsync(file) ?? throw Refusal.Damaged($"{share.Path}: {what}: {file} is missing. Restore it from a backup; an empty file is enough where oVirt keeps no leases.");
+                var there = await share.StatAsync(file)
+                    ?? throw Refusal.Damaged(
+                        $"{share.Path}: {what}: {file} is missing. Restore it from a backup; an empty file is enough where "
+                        + "oVirt keeps no leases.");
                 if (there.SizeBytes < bytes)
                 {
                     await share.ResizeAsync(file, bytes);

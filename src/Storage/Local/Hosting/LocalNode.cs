@@ -30,7 +30,8 @@ sealed class LocalNode : INodeService
     readonly LocalHistory history;
     readonly (string Name, string Url) self;
     readonly OpenVolumes active;
-    PollResult last = new(new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
+    PollResult last = new(
+        new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,

@@ -51,7 +51,8 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             new WaitingGuests(store.Place, async () => (await store.SpaceAsync()).FreeBytes, volume => Find(volume)?.MaximumBytes, refusals, clock),
             new LocalProbe(ports.Files, volume => Find(volume)?.Socket), GrowthPolicy.Default, clock, new MonitorInstruments(metrics.Meter), log)
         {
-            Store = new WatchedGuestsFile(sockets, BootId.Read()), History = history, GrowsAlone = volume => Find(new VolumeKey(store.Uuid, volume))?.AllocatedBytes ?? 0,
+            Store = new WatchedGuestsFile(sockets, BootId.Read()), History = history,
+            GrowsAlone = volume => Find(new VolumeKey(store.Uuid, volume))?.AllocatedBytes ?? 0,
         };
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var node = new LocalNode(

@@ -25,7 +25,8 @@ sealed class OfflineLocal(Func<Task<ILocalStore>> read, Func<CancellationToken, 
     }
 
     public Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
-        hooks.CreateAsync(HookVerb.Import, request, this, () => OwnAsync(pool => pool.ImportVolumeAsync(request, file, progress, stop), stop), stop);
+        hooks.CreateAsync(
+            HookVerb.Import, request, this, () => OwnAsync(pool => pool.ImportVolumeAsync(request, file, progress, stop), stop), stop);
 
     public Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) => OwnAsync(async pool =>
     {

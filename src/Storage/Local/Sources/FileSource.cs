@@ -3,7 +3,8 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// <summary>A template in a file or an NBD export. It must not change until it has been read completely.</summary>
 /// <param name="shown">The address without passwords, for messages.</param>
 /// <param name="detach">Detaches the source; returns an error message, or null on success.</param>
-sealed class FileSource(ITemplateSource content, IImageFile file, string shown, Func<Task<string?>> detach, Action<string> note) : ITemplateSource
+sealed class FileSource(
+    ITemplateSource content, IImageFile file, string shown, Func<Task<string?>> detach, Action<string> note) : ITemplateSource
 {
     public long SizeBytes => content.SizeBytes;
 

@@ -78,7 +78,9 @@ sealed class SchemeProgram
         // Kill the program's children, too, or a hung mount command would keep running.
         if (!await process.WaitOrKillAsync(stop, limit.Token, () => process.Kill(entireProcessTree: true)))
         {
-            throw Refusal.Unavailable($"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} s{await ErrorTextAsync(complaint)}.");
+            throw Refusal.Unavailable(
+                $"{address.Shown} cannot be reached: '{program} {verb}' was stopped after {Limit.TotalSeconds:0} "
+                + $"s{await ErrorTextAsync(complaint)}.");
         }
         return process.ExitCode == 0 ? await answer.AllAsync(clock)
             : throw Refusal.Unavailable(

@@ -30,7 +30,8 @@ sealed partial record TemplateAddress(string Typed, string Scheme, string User, 
     {
         string[] parts = [User, User[(User.IndexOf(':', StringComparison.Ordinal) + 1)..], .. IsPlain(Scheme) ? [] : Query.Split('&').Select(part => part[(part.IndexOf('=', StringComparison.Ordinal) + 1)..])];
         return parts.SelectMany(part => new[] { part, Uri.UnescapeDataString(part) }).Where(part => part.Length > 0).Distinct().OrderByDescending(part => part.Length)
-            .Aggregate(output.Replace(Typed, Shown, StringComparison.Ordinal), (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
+            .Aggregate(output.Replace(Typed, Shown, StringComparison.Ordinal),
+                (text, secret) => text.Replace(secret, Hidden, StringComparison.Ordinal));
     }
 
     /// <summary>Whether the scheme's query string is known to contain no password.</summary>

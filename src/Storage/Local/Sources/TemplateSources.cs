@@ -11,7 +11,8 @@ namespace OvirtSpm.Storage.Local.Sources;
 /// <param name="note">Receives warnings for the user.</param>
 /// <param name="schemes">The directory of the helper programs for other schemes.</param>
 sealed class TemplateSources(
-    IVolumeServer server, string scratch, Func<string, IImageFile> open, IDiskFiles disks, TimeProvider clock, Action<string> note, string schemes = SchemeProgram.DefaultFolder) : ITemplateSources
+    IVolumeServer server, string scratch, Func<string, IImageFile> open, IDiskFiles disks, TimeProvider clock, Action<string> note,
+    string schemes = SchemeProgram.DefaultFolder) : ITemplateSources
 {
     const string Tree = "tree";
 
@@ -54,7 +55,8 @@ sealed class TemplateSources(
         {
             case "spm":
                 return new DiskSource(await RemoteDisk.OpenAsync(
-                    $"http://{address.Host}:{address.Port ?? NodeAddress.DefaultPort}", address.User.Length > 0 ? Uri.UnescapeDataString(address.User) : null, VolumeOf(address), address.Shown, stop), disks);
+                    $"http://{address.Host}:{address.Port ?? NodeAddress.DefaultPort}",
+                    address.User.Length > 0 ? Uri.UnescapeDataString(address.User) : null, VolumeOf(address), address.Shown, stop), disks);
             case "file" or "nbd" or "nbd+unix":
                 return await OpenAsync(address, address.Shown, origin, () => Task.FromResult<string?>(null), stop);
             default:
@@ -62,7 +64,8 @@ sealed class TemplateSources(
                 var place = await program.AttachAsync(stop);
                 try
                 {
-                    return await OpenAsync(TemplateAddress.Parse(place.StartsWith('/') ? $"file://{EncodePath(place)}" : place), address.Shown, origin, program.DetachAsync, stop);
+                    return await OpenAsync(TemplateAddress.Parse(place.StartsWith('/') ? $"file://{EncodePath(place)}" : place),
+                        address.Shown, origin, program.DetachAsync, stop);
                 }
                 catch
                 {
@@ -72,12 +75,14 @@ sealed class TemplateSources(
         }
     }
 
-    async Task<ITemplateSource> OpenAsync(TemplateAddress address, string shown, TemplateOrigin origin, Func<Task<string?>> detach, CancellationToken stop)
+    async Task<ITemplateSource> OpenAsync(
+        TemplateAddress address, string shown, TemplateOrigin origin, Func<Task<string?>> detach, CancellationToken stop)
     {
         var file = address.Scheme == "file" ? OpenFile(PathOf(address), shown) : await NbdImage.OpenAsync(address, shown, clock, stop);
         try
         {
-            return new FileSource(await SourceReading.RunAsync(file, shown, () => ReadAsync(file, shown, origin, stop), stop), file, shown, detach, note);
+            return new FileSource(
+                await SourceReading.RunAsync(file, shown, () => ReadAsync(file, shown, origin, stop), stop), file, shown, detach, note);
         }
         catch
         {
@@ -125,5 +130,6 @@ sealed class TemplateSources(
             $"'{address.Shown}' is not the address of a volume: use spm://HOST:PORT/VOLUME, with any node of its domain.");
 
     /// <summary>Encodes a path for a URL, escaping only what is necessary, so that the result is canonical and readable.</summary>
-    static string EncodePath(string path) => string.Concat(path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));
+    static string EncodePath(string path) => string.Concat(
+        path.Select(letter => letter is '%' or '?' or '#' || char.IsControl(letter) ? Uri.EscapeDataString($"{letter}") : $"{letter}"));
 }

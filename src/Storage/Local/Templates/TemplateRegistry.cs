@@ -77,5 +77,6 @@ sealed class TemplateRegistry(ILocalStore store, ITemplateSources sources, Local
         return await draft.PublishAsync();
     }
 
-    async Task<StoredVolume> RequireAsync(Guid uuid) => await store.FindAsync(uuid) ?? throw Refusal.NotFound($"template {uuid} was forgotten meanwhile.");
+    async Task<StoredVolume> RequireAsync(Guid uuid) =>
+        await store.FindAsync(uuid) ?? throw Refusal.NotFound($"template {uuid} was forgotten meanwhile.");
 }

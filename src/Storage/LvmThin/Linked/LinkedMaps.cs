@@ -37,7 +37,8 @@ sealed class LinkedMaps(DeviceMapper kernel)
             : throw Refusal.Conflict($"volume {volume} is mapped, but not as a thin volume: see 'dmsetup table {below.Name}'.");
         Ensure(own + Keeper, NameOf(volume) + "-keep", new MapTarget(0, 1, "linear", $"{below.Number} 0"), readOnly: true);
         var poolNumber = kernel.Find(pool)?.Number ?? throw Refusal.Unavailable("the thin pool is not active.");
-        Ensure(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"), readOnly);
+        Ensure(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"),
+            readOnly);
         var map = Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         // Disable discards: a discarded range would read as the template again, even if the guest had zeroed it.
         File.WriteAllText($"/sys/dev/block/{map.Number}/queue/discard_max_bytes", "0");

@@ -76,7 +76,9 @@ static class NbdDevices
             family, NbdNetlink.Connect,
             [
                 .. NbdNetlink.Number(NbdNetlink.SizeBytes, (ulong)size), .. NbdNetlink.Number(NbdNetlink.BlockSizeBytes, BlockBytes), .. NbdNetlink.Number(NbdNetlink.Timeout, 0UL),
-                .. NbdNetlink.Number(NbdNetlink.ServerFlags, HasFlags | ReadOnly), .. NbdNetlink.Number(NbdNetlink.DeadConnectionTimeout, DeadTimeoutSeconds), .. NbdNetlink.Text(NbdNetlink.Backend, socketPath), .. connection,
+                .. NbdNetlink.Number(NbdNetlink.ServerFlags, HasFlags | ReadOnly),
+                .. NbdNetlink.Number(NbdNetlink.DeadConnectionTimeout, DeadTimeoutSeconds),
+                .. NbdNetlink.Text(NbdNetlink.Backend, socketPath), .. connection,
             ],
             NbdNetlink.Index);
         if (errno != 0 || answer is not { Length: >= 4 })

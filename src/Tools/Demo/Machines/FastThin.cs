@@ -72,7 +72,8 @@ sealed class FastThin : IFastDisk
         var pool = (await HostTool.RunAsync(Package, "lvs", "--noheadings", "-o", "lv_name", "-S", "segtype=thin-pool", group)).Trim();
         var map = LvmDeviceName.Of(group, pool);
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "reserve_metadata_snap");
-        var (code, _, complaint) = await HostTool.CaptureAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
+        var (code, _, complaint) =
+            await HostTool.CaptureAsync("thin-provisioning-tools", "thin_check", "-q", "-m", $"/dev/mapper/{map}_tmeta");
         await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{map}-tpool", "0", "release_metadata_snap");
         return new VerifiedFact("thin_check", code == 0 ? "the pool has no errors" : complaint.Trim(), code == 0);
     }

@@ -31,7 +31,8 @@ static class MachineLoad
     public static async Task RunAsync(int machine, string disk, string format, string home, CancellationToken stop)
     {
         await RunQemuIoAsync(disk, format, Disk(machine), stop);
-        await RunQemuIoAsync(home, "raw", Enumerable.Range(0, Homes).Select(number => $"write -P 9 {number * PieceKib}k {PieceKib}k"), stop);
+        await RunQemuIoAsync(
+            home, "raw", Enumerable.Range(0, Homes).Select(number => $"write -P 9 {number * PieceKib}k {PieceKib}k"), stop);
     }
 
     static async Task RunQemuIoAsync(string image, string format, IEnumerable<string> commands, CancellationToken stop)

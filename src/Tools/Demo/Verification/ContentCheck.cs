@@ -50,7 +50,8 @@ static class ContentCheck
             {
                 var length = (int)Math.Min(RequestBytes, end - offset);
                 var error = await disk.ReadAsync(offset, buffer.AsMemory(0, length), stop);
-                var trouble = error != 0 ? $"reading {length} bytes at {offset} failed with error {error}" : FindMismatch(pattern, offset, buffer.AsSpan(0, length), writtenBytes);
+                var trouble = error != 0 ? $"reading {length} bytes at {offset} failed with error {error}"
+                    : FindMismatch(pattern, offset, buffer.AsSpan(0, length), writtenBytes);
                 if (trouble is not null)
                 {
                     Interlocked.CompareExchange(ref firstWrong, trouble, null);

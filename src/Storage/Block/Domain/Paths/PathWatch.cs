@@ -75,7 +75,10 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
             var was = before?.Map.Paths.FirstOrDefault(one => one.Number == path.Number);
             if (path.IsUsable != (was?.IsUsable ?? true))
             {
-                log.Write(path.IsUsable ? LogLevel.Information : LogLevel.Warning, $"{now.Device}: path {path.Name} {(path.IsUsable ? "is back" : "failed")}, {now.Map.Usable} of {now.Map.Paths.Count} usable");
+                log.Write(
+                    path.IsUsable ? LogLevel.Information : LogLevel.Warning,
+                    $"{now.Device}: path {path.Name} {(path.IsUsable ? "is back" : "failed")}, {now.Map.Usable} of "
+                    + $"{now.Map.Paths.Count} usable");
             }
         }
         if (QueueAdvice.For(now.Map.Name, now.Limit, timing) is { } advice && (before is null || before.Limit != now.Limit))

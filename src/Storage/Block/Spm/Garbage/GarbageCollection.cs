@@ -57,7 +57,8 @@ sealed class GarbageCollection(
         {
             item = item with { Outcome = $"left: {later.Message}" };
         }
-        log.Write(item.Collected ? LogLevel.Information : LogLevel.Warning, $"garbage: {item.Kind}, {item.Place}: {item.Reason}: {item.Outcome}");
+        log.Write(
+            item.Collected ? LogLevel.Information : LogLevel.Warning, $"garbage: {item.Kind}, {item.Place}: {item.Reason}: {item.Outcome}");
         return item;
     }
 

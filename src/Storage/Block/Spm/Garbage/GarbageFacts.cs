@@ -25,7 +25,8 @@ sealed record GarbageFacts(
         async view => (await domain.Journal.ReadAsync(view.Group)).State().Open.Select(operation => operation.Volume));
 
     /// <param name="openNow">Returns the volumes that currently have an open operation.</param>
-    public static async Task<GarbageFacts> ReadAsync(PoolDomain domain, Func<Task<DomainView>> readView, Func<DomainView, Task<IEnumerable<Guid>>> openNow)
+    public static async Task<GarbageFacts> ReadAsync(
+        PoolDomain domain, Func<Task<DomainView>> readView, Func<DomainView, Task<IEnumerable<Guid>>> openNow)
     {
         // Read the metadata before and after the journal. A volume is abandoned only if it is unfinished in both reads and has no open
         // operation in between.
@@ -47,7 +48,8 @@ sealed record GarbageFacts(
         var capacity = XleasesLayout.Capacity(domain.ExternalLeases.SizeBytes);
         return new GarbageFacts(
             view.Volumes, open, await ActivationMaps.ReadAllAsync(domain),
-            await EachAsync(free, async slot => new SlotFact(slot, HasText(texts[slot]), (await LeaseProbe.AtAsync(domain, domain.Leases, SlotGeometry.LeaseOffsetBytes(slot))).Fact)),
+            await EachAsync(free, async slot => new SlotFact(
+                slot, HasText(texts[slot]), (await LeaseProbe.AtAsync(domain, domain.Leases, SlotGeometry.LeaseOffsetBytes(slot))).Fact)),
             index.Error,
             await EachAsync([.. Enumerable.Range(0, capacity)], async number =>
             {

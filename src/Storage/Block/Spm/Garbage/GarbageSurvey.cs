@@ -129,7 +129,8 @@ static class GarbageSurvey
             else if (!map.IsIdle && OfflineHostIds.IsOffline(host, null))
             {
                 yield return new Garbage.OfflineEntries(host,
-                    $"a command run with --lun is using {SlotRanges.Format(map.Active().Select(entry => entry.Slot))}, or was killed while " +
+                    $"a command run with --lun is using {SlotRanges.Format(map.Active().Select(entry => entry.Slot))}, or was killed while "
+                        +
                     "using it");
             }
         }

@@ -11,7 +11,8 @@ sealed class VolumeGroupSource(SpmTerm term, VolumeGroupWork work, VolumeRemoval
     protected override async Task<PendingRemoval> BeginRemovalAsync(IReadOnlyList<VolumeInfo> chain)
     {
         var operations = await removal.MarkTogetherAsync(chain, Request);
-        return new PendingRemoval(() => removal.RemoveMarkedAsync(chain, operations), () => operations.ToList().ForEach(term.Journal.Leave));
+        return new PendingRemoval(
+            () => removal.RemoveMarkedAsync(chain, operations), () => operations.ToList().ForEach(term.Journal.Leave));
     }
 
     protected override SegmentTable Table(VolumeInfo volume) => term.Domain.Devices.Table(term.Volumes.Group, term.Volumes.Group.Find(volume.Name)!);

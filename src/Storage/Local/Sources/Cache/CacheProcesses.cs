@@ -67,7 +67,8 @@ sealed class CacheProcesses(string program, string kept, string sockets) : ITemp
         // Reread the pid each time, in case the process has restarted.
         while (IsHeld(held) || signaled?.IsAlive == true)
         {
-            signaled = File.Exists(owner) && ProcessIdentity.TryParse(await File.ReadAllTextAsync(owner)) is { } process && process.Signal(Native.SIGTERM) ? process : signaled;
+            signaled = File.Exists(owner) && ProcessIdentity.TryParse(await File.ReadAllTextAsync(owner)) is { } process
+                && process.Signal(Native.SIGTERM) ? process : signaled;
             await Task.Delay(PollInterval);
         }
         if (File.Exists(SocketOf(template)))

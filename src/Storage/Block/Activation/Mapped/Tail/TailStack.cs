@@ -323,7 +323,8 @@ internal sealed class TailStack
         var hold = HoldOf(held.Links[^1]);
         // R17: held requests proceed only while the guest's map is open, so that those of a dead guest never reach the volume.
         var mayPass = end > held.EndBytes && (_mapper.Find(_guest.Uuid) is { OpenCount: > 0 } || _mapper.InFlight(held.Links[^1].Gate).IsNone);
-        _mapper.Load(hold, mayPass ? TailTable.Passing(_number, held.EndBytes, end, gate, _sizeBytes) : TailTable.Error(_sizeBytes - held.EndBytes), readOnly: false);
+        _mapper.Load(hold, mayPass ? TailTable.Passing(_number, held.EndBytes, end, gate, _sizeBytes)
+            : TailTable.Error(_sizeBytes - held.EndBytes), readOnly: false);
         _mapper.Resume(hold);
     }
 

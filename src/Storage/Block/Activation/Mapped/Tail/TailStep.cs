@@ -34,7 +34,8 @@ internal enum TailStep
 /// <param name="IsDropped">Nothing is held: requests beyond the end fail.</param>
 /// <param name="Reshaping">How long the guest's map has been waiting to switch tables; null if no reshape is running.</param>
 /// <param name="PoolFull">The SPM has reported a full pool since the wait began.</param>
-internal sealed record TailState(InFlight Waiting, TimeSpan WaitedFor, bool IsShaped, bool IsDropped, TimeSpan? Reshaping, bool IsAsking, bool PoolFull)
+internal sealed record TailState(
+    InFlight Waiting, TimeSpan WaitedFor, bool IsShaped, bool IsDropped, TimeSpan? Reshaping, bool IsAsking, bool PoolFull)
 {
     /// <summary>
     /// How long a held request may block a reshape. A write that arrives between the poll and the table switch blocks the switch, and with

@@ -104,7 +104,8 @@ internal sealed class TailedVolume : IMappedVolume
 
     public bool IsAt(string path) => path == SocketPath || path == _volume.SocketPath;
 
-    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, timeout, _clock);
+    public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
+        MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, timeout, _clock);
 
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
