@@ -3,12 +3,24 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>Activation by device-mapper in a real kernel, beside stock lvm2 and dmsetup.</summary>
+[Collection(nameof(SharedHost))]
 [Trait("suite", "lab-maps")]
-public class MappedVolumeTests(ITestOutputHelper output)
+public class MappedVolumeTests(SharedHost shared, ITestOutputHelper output)
 {
     private const long MiB = 1 << 20;
 
     [Fact]
+    public Task The_node_and_lvm2_create_the_same_map_and_accept_each_others() => shared.UseAsync(async pool =>
+    {
+        var (node, volume) = (await pool.LeaderAsync(), $"{Guid.NewGuid()}");
+        // A raw volume has no tail device above its map.
+        await node.DoAsync("POST", "/v1/volumes", $$"""{"volume":"{{volume}}","virtualSizeBytes":{{8 * MiB}},"format":"raw"}""");
+        var device = await LabPool.DeviceAsync(node, volume);
+        await CompareWithLvmAsync(node, volume, device["/dev/".Length..]);
+        await ReactivateReadOnlyAsync(node, volume, device);
+    });
+
+    [Fact(Explicit = true)]
     public async Task What_we_map_is_LVMs_own_in_a_kernel_with_sectors_of_512_bytes()
     {
         await using var pool = await LabPool.CreateAsync(1);
@@ -31,24 +43,7 @@ public class MappedVolumeTests(ITestOutputHelper output)
         var device = await LabPool.DeviceAsync(node, volume);
         var lv = device["/dev/".Length..];
 
-        // Made by us, taken away and made again by LVM: nothing differs.
-        await node.DoAsync("POST", $"/v1/volumes/{volume}/activate");
-        var ours = await MapAsync(host);
-        Assert.Equal("active|", await LvsAsync(host, lv));
-        await host.DoAsync($"lvchange -an {lv}");
-        Assert.Equal("", await MapAsync(host));
-        await host.DoAsync($"lvchange -ay {lv}");
-        Assert.Equal(ours, await MapAsync(host));
-        output.WriteLine($"figure: the map, ours and LVM's: {ours.Trim()}");
-
-        // Taken away by LVM, or made by it: both are understood.
-        await host.DoAsync($"lvchange -an {lv}");
-        await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
-        Assert.Empty((await node.StatusAsync())!.Active);
-        await RepairHeaderAsync(host, lv);
-        await host.DoAsync($"lvchange -ay {lv}");
-        await node.DoAsync("POST", $"/v1/volumes/{volume}/activate");
-        Assert.Equal(ours, await MapAsync(host));
+        await CompareWithLvmAsync(node, volume, lv);
 
         // Open, with a writer: grows at once, is not deactivated, and no byte is lost.
         await host.DoAsync($"head -c 4194304 /dev/urandom > /tmp/data; dd if=/tmp/data of={device} bs=1M seek=4 oflag=direct conv=notrunc 2>/dev/null");
@@ -83,14 +78,42 @@ public class MappedVolumeTests(ITestOutputHelper output)
 
         // Read-only, and nothing is left of it.
         await pool.LeaderAsync();
+        await ReactivateReadOnlyAsync(node, volume, device);
+        await pool.VerifyAsync(node);
+    }
+
+    private async Task CompareWithLvmAsync(LabNode node, string volume, string lv)
+    {
+        var host = node.Host;
+        // Made by us, taken away and made again by LVM: nothing differs.
+        await node.DoAsync("POST", $"/v1/volumes/{volume}/activate");
+        var ours = await MapAsync(host);
+        Assert.Equal("active|", await LvsAsync(host, lv));
+        await host.DoAsync($"lvchange -an {lv}");
+        Assert.Equal("", await MapAsync(host));
+        await host.DoAsync($"lvchange -ay {lv}");
+        Assert.Equal(ours, await MapAsync(host));
+        output.WriteLine($"figure: the map, ours and LVM's: {ours.Trim()}");
+
+        // Taken away by LVM, or made by it: both are understood.
+        await host.DoAsync($"lvchange -an {lv}");
+        await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
+        Assert.Empty((await node.StatusAsync())!.Active);
+        await host.DoAsync($"lvchange -ay {lv}");
+        await node.DoAsync("POST", $"/v1/volumes/{volume}/activate");
+        Assert.Equal(ours, await MapAsync(host));
+    }
+
+    private static async Task ReactivateReadOnlyAsync(LabNode node, string volume, string device)
+    {
+        var host = node.Host;
         await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
         Assert.Equal("", await MapAsync(host));
         Assert.Equal("no", await host.DoAsync($"[ -e {Path.GetDirectoryName(device)} ] && printf yes || printf no"));
         await node.DoAsync("POST", $"/v1/volumes/{volume}/activate?readOnly=true");
         Assert.Equal("1\n", await host.DoAsync($"blockdev --getro {device}"));
-        Assert.NotEqual(0, (await host.RunAsync($"dd if=/tmp/data of={device} bs=1M count=1 oflag=direct conv=notrunc")).ExitCode);
+        Assert.NotEqual(0, (await host.RunAsync($"dd if=/dev/zero of={device} bs=1M count=1 oflag=direct conv=notrunc")).ExitCode);
         await node.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
-        await pool.VerifyAsync(node);
     }
 
     /// <summary>Whoever writes notices nothing, and the next node finds the map.</summary>

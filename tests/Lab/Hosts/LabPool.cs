@@ -73,18 +73,18 @@ internal sealed class LabPool : IAsyncDisposable
     }
 
     /// <summary>Starts a node that ended, and boots its host if that is off.</summary>
-    public async Task<LabNode> RestartAsync(LabNode ended)
+    public async Task<LabNode> RestartAsync(LabNode ended, string options = "")
     {
         var node = new LabNode(ended.Host.IsOn ? ended.Host : await _boot(ended.HostId), _place);
         _nodes[_nodes.IndexOf(ended)] = node;
-        await node.StartAsync(_options);
+        await node.StartAsync($"{_options} {options}");
         return node;
     }
 
     /// <summary>Every host is on and every node runs; one of them leads, and all agree on it.</summary>
     public async Task MendAsync()
     {
-        await Task.WhenAll(_nodes.Where(node => node.HasEnded).ToList().Select(RestartAsync));
+        await Task.WhenAll(_nodes.Where(node => node.HasEnded).ToList().Select(node => RestartAsync(node)));
         await LeaderOfAllAsync();
     }
 
