@@ -20,6 +20,14 @@ public class MappedVolumeTests(SharedHost shared, ITestOutputHelper output)
         await ReactivateReadOnlyAsync(node, volume, device);
     });
 
+    [Fact]
+    public Task The_manual_repairs_an_image_header() => shared.UseAsync(async pool =>
+    {
+        var node = await pool.LeaderAsync();
+        var device = await LabPool.DeviceAsync(node, await pool.CreateVolumeAsync(node));
+        await RepairHeaderAsync(node.Host, device["/dev/".Length..]);
+    });
+
     [Fact(Explicit = true)]
     public async Task What_we_map_is_LVMs_own_in_a_kernel_with_sectors_of_512_bytes()
     {
