@@ -7,6 +7,9 @@ namespace OvirtSpm.Node.Hosting;
 /// <param name="address">This node's address; null if it has none.</param>
 sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress? address)
 {
+    /// <summary>The original pool's hosts do not know the key of a node on a clone, and close its connections.</summary>
+    const string CloneAdvice = "If this storage is a snapshot, stop this node and use 'spm volume export --read-only'.";
+
     HostIdentity Self => membership.Identity;
 
     public LeaderRoute Route(SpmRole? role, CloneGuard? clones = null)
@@ -44,7 +47,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
             { Url: "" } => new LeaderRoute.None($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
             _ when address?.IsAnsweredHere(record.Url) != true => clones?.Objection(record) is { } objection
                 ? new LeaderRoute.None(
-                    objection.TransportError is { } why ? SilenceOf(seen, record).Describe(why) : objection.Message, Soon: true)
+                    objection.TransportError is { } why ? $"{SilenceOf(seen, record).Describe(why)} {CloneAdvice}" : objection.Message,
+                    Soon: true)
                 : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
             // A node that restarts under another host id has the same address as its previous process.
             _ when IsThisMachine(record) => new LeaderRoute.None(
