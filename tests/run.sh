@@ -173,7 +173,7 @@ prepare_jobs() {
     for job in "${jobs[@]}"; do
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
-        among "${job#*.}" Interop Lab Local.Tests SanlockInterop && starting+=("${job#*.}")
+        among "${job#*.}" Interop Lab Local.Tests SanlockInterop Walk && starting+=("${job#*.}")
         [[ $explicit == off || $job == sim.* ]] ||
             needed+=(fio gcc kernel sanlock sqlite3 systemctl mkfs.btrfs fence_ipmilan ipmitool ipmi_sim)
     done

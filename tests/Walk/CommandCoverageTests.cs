@@ -1,0 +1,41 @@
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Walk;
+
+/// <summary>The commands come from docs/reference.md, which ReferenceTests compares with the program.</summary>
+public sealed class CommandCoverageTests
+{
+    static readonly Dictionary<string, string[]> omitted = new()
+    {
+        ["changes nothing in a pool"] =
+        [
+            "doctor", "status", "events", "manual", "domain info", "domain list", "domain check", "domain guard show", "volume list",
+            "volume info", "volume check", "volume measure", "backup list", "backup verify", "disk list", "snapshot list", "template list",
+            "image info", "image end", "image check", "image map", "metadata check", "lease show", "lease list", "journal show",
+            "task list", "task show", "task wait", "host list", "access list", "guest list",
+        ],
+        ["creates a pool of its own"] =
+        [
+            "demo", "bench disk", "bench live", "bench pool", "bench extend", "bench image", "bench lease", "bench failover",
+            "bench messages",
+        ],
+        ["runs when the walk sets up its hosts"] = ["domain create", "node", "gateway"],
+        ["changes systemd's and lvm2's settings, which the hosts share"] = ["init", "join", "host setup", "domain attach", "domain detach"],
+        ["needs a domain that no node uses before or afterwards"] = ["domain adopt", "domain release", "domain remove"],
+        ["needs local storage, which has one host"] = ["template fetch", "template forget"],
+        ["needs libvirt or another VM manager"] =
+            ["libvirt setup", "libvirt hook", "guest import", "guest attach", "guest detach", "guest migrate-settle"],
+        ["needs a damaged or orphaned lease, which the model does not track"] = ["lease repair", "lease release"],
+    };
+
+    [Fact]
+    public void Each_command_is_in_the_walk_or_omitted_for_a_reason()
+    {
+        var operations = string.Concat(Directory.GetFiles(Clone.At("tests/Walk/Operations")).Select(File.ReadAllText));
+        var unused = Regex.Matches(File.ReadAllText(Clone.At("docs/reference.md")), @"\| \*\*`spm((?: [a-z][a-z-]*)+)")
+            .Select(row => row.Groups[1].Value.Trim())
+            .Where(command => !operations.Contains($"\"{command} ") && !(command.Contains(' ') && operations.Contains($"\"{command}\"")));
+
+        Assert.Equal(omitted.Values.SelectMany(commands => commands).Order(), unused.Order());
+    }
+}

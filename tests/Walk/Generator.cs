@@ -1,0 +1,75 @@
+namespace OvirtSpm.Walk;
+
+/// <summary>Swarm testing: a seed enables only some operations and failures, so that each pair of them meets often.</summary>
+sealed class Generator
+{
+    const string Discards = "discards", LongOutages = "long-outages";
+
+    static readonly string[] essential = ["create", "start-guest", "stop-guest"];
+
+    readonly Random random;
+    readonly List<Operation> enabled;
+
+    public Generator(int seed, string[] only, string[] without, string program)
+    {
+        // Consecutive seeds would otherwise give correlated subsets.
+        random = new Random(BitConverter.ToInt32(System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed))));
+        var (kind, takeover, messages) = (random.Pick(["block", "file"]), random.Pick(["proven", "quick"]), random.Pick(["akka", "http"]));
+        var subset = Names.Where(name => random.Next(100) < (name is Discards or LongOutages or "fill" or "delete" ? 70 : 35)).ToArray();
+        var names = (only is [] ? subset : only).ToHashSet();
+        names.UnionWith([.. essential, .. Operation.All.Where(one => names.Contains(one.Name)).Select(one => one.After).OfType<string>()]);
+        names.ExceptWith(without);
+        enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
+        Layout = new Layout(kind, takeover, messages, names.Contains(Discards), names.Contains(LongOutages));
+    }
+
+    public static IEnumerable<string> Names => [Discards, LongOutages, .. Operation.All.Select(operation => operation.Name)];
+
+    public Layout Layout { get; }
+
+    /// <summary>Each step is chosen from the state of the model after the previous one.</summary>
+    public IEnumerable<Step> Steps(Pool pool)
+    {
+        while (true)
+        {
+            List<Step.Part> parts = [];
+            Add(parts, pool, enabled.Where(operation => operation.Name == "start-guest" && pool.Guests is []));
+            for (var count = random.Next(2, 5) - parts.Count; count > 0; count--)
+            {
+                Add(parts, pool, enabled.Where(operation => pool.Disks.Count < 2 ? operation.Name == "create" : !operation.IsFailure));
+            }
+            if (parts is [])
+            {
+                yield break;
+            }
+            if (random.OneIn(3))
+            {
+                Add(parts, pool, enabled.Where(operation => operation.IsFailure));
+            }
+            yield return new Step(parts);
+        }
+    }
+
+    public override string ToString() => $"{Layout}\nenabled: {string.Join(' ', enabled.Select(operation => operation.Name))}";
+
+    void Add(List<Step.Part> parts, Pool pool, IEnumerable<Operation> operations)
+    {
+        var seed = random.Next(1_000_000);
+        var choices = operations.SelectMany(operation => Enumerable.Repeat(
+            operation.Targets(pool).Select(disk => new Step.Part(operation, disk, seed))
+                .Where(part => parts.All(other => !Excludes(part, other) && !Excludes(other, part))).ToList(),
+            operation.Weight)).Where(targets => targets is not []).ToList();
+        if (choices is not [])
+        {
+            parts.Add(random.Pick(random.Pick(choices)));
+        }
+    }
+
+    /// <summary>Whether the result would depend on the order of the two, so that the model could not predict it.</summary>
+    static bool Excludes(Step.Part one, Step.Part other) =>
+        one.Operation.Scope == Scope.Everything
+        || one.Operation.Scope == Scope.AllDisks && (other.Disk != Step.NoDisk || other.Operation.AddsDisk)
+        || one.Operation.Locks.Intersect(other.Operation.Locks).Any()
+        || one.Disk == other.Disk && (one.Operation == other.Operation && !one.Operation.AddsDisk
+            || one.Disk != Step.NoDisk && one.Operation.Scope != Scope.SharedDisk);
+}

@@ -1,0 +1,62 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Walk.Hosts;
+
+/// <summary>Runs the program's commands, and tracks those in progress.</summary>
+sealed partial class Clients(string program)
+{
+    const int NoSpace = 12;
+
+    readonly ConcurrentDictionary<Process, string> running = [];
+    TimeSpan mayFenceUntil;
+
+    public bool MayFence => running.Values.Any(NeedsDisk().IsMatch) || Transcript.Elapsed < mayFenceUntil;
+
+    public bool IsTransferring => running.Values.Any(Transfers().IsMatch);
+
+    /// <summary>Set when a command is refused for lack of space.</summary>
+    public bool LacksSpace { get; set; }
+
+    /// <returns>The standard output.</returns>
+    public string Run(Host host, string line)
+    {
+        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var process = host.Start([program, .. words]);
+        Transcript.Add($"{host}$ spm {running[process] = line = string.Join(' ', words)}");
+        var (exitCode, output, errors) = process.Finish();
+        if (exitCode != 0 && NeedsDisk().IsMatch(line))
+        {
+            // The request may outlive its client.
+            mayFenceUntil = Transcript.Elapsed + 5 * Pool.IoTimeout;
+        }
+        running.TryRemove(process, out _);
+        if (exitCode == 0)
+        {
+            return output;
+        }
+        var message = $"'{line}' on {host} exited with {exitCode}: {errors} {output}".ReplaceLineEndings(" ");
+        Transcript.Add($"# {message}");
+        Fault.Unless(!LogCheck.Defect().IsMatch(errors), message);
+        LacksSpace |= exitCode == NoSpace || errors.Contains("reserve");
+        throw new Retry(message);
+    }
+
+    public void Interrupt(int signal)
+    {
+        foreach (var (process, line) in running)
+        {
+            Transcript.Add($"# kill -{signal} '{line}'");
+            process.Signal(signal);
+        }
+    }
+
+    /// <summary>The requests that R38 allows to fence a host.</summary>
+    [GeneratedRegex("^(host fence|snapshot|volume (activate|attach|handover|delete|merge|collapse|compact|resize|reduce|template))"
+        + "|--parent|--in-place")]
+    private static partial Regex NeedsDisk();
+
+    [GeneratedRegex("^(template add|volume (import|export|backup|restore|move)|domain drain )|--from|--parent")]
+    private static partial Regex Transfers();
+}

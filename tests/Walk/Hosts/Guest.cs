@@ -1,0 +1,94 @@
+namespace OvirtSpm.Walk.Hosts;
+
+/// <summary>Writes, zeroes, discards and verifies ranges of a disk in changing sizes, and keeps the disk's model up to date.</summary>
+sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
+{
+    static int requests;
+
+    volatile Activity activity;
+    ushort sequence;
+
+    enum Activity { Working, Finishing, Idle }
+
+    public static int Requests => requests;
+
+    public Qemu Qemu { get; set; } = qemu;
+
+    /// <summary>While set, the guest outlives its QEMU process.</summary>
+    public bool IsMigrating { get; set; }
+
+    public bool HasEnded { get; private set; }
+
+    public bool IsIdle => activity == Activity.Idle;
+
+    public void Resume() => activity = Activity.Working;
+
+    /// <summary>The guest becomes idle after one more write, which proves that it is not paused.</summary>
+    public void Idle() => activity = Activity.Finishing;
+
+    public void Run()
+    {
+        Retry.Try(() =>
+        {
+            for (var (count, maxBlocks) = (0, 0); !Qemu.HasExited || IsMigrating; Thread.Sleep(40))
+            {
+                if (activity is not Activity.Idle and var current)
+                {
+                    maxBlocks = count++ % 16 == 0 ? random.Pick([4, 16, 32, 64, 256, Qemu.MaxBlocks]) : maxBlocks;
+                    Access(random.OneIn(2) ? maxBlocks : random.Next(maxBlocks) + 1, mustWrite: current == Activity.Finishing);
+                    if (current == Activity.Finishing)
+                    {
+                        activity = Activity.Idle;
+                    }
+                }
+            }
+        });
+        Fault.Unless(Qemu.WasStopped, $"{Qemu.Name}, the guest of {disk.Name}, exited: {Qemu.Log}");
+        HasEnded = true;
+    }
+
+    void Access(int count, bool mustWrite)
+    {
+        var first = random.Next(disk.Content.SizeBytes / BlockBytes - count + 1) & (random.OneIn(2) ? ~15 : ~0);
+        var request = mustWrite ? Qemu.Request.Write : random.Next(10) switch
+        {
+            < 2 => Qemu.Request.Read,
+            < 3 when discards => Qemu.Request.Zero,
+            < 6 when discards => Qemu.Request.Discard,
+            _ => Qemu.Request.Write,
+        };
+        var stamp = request == Qemu.Request.Write ? 1 + random.Next(Qemu.Stamps - count) : 0;
+        Interlocked.Increment(ref requests);
+        File.AppendAllText($"logs/{disk.Id}.io", $"{DateTime.UtcNow:HH:mm:ss.fff} {request} {first}+{count} {stamp}\n");
+        if (request == Qemu.Request.Read)
+        {
+            var difference = disk.Content.Compare(Submit(request, first, count), first);
+            Fault.Unless(difference is null, $"the guest of {disk.Name} read wrong data: {difference}");
+            return;
+        }
+        disk.Change(content => content.Write(first, count, stamp, isCertain: false));
+        Submit(request, first, count, stamp);
+        Submit(Qemu.Request.Flush);
+        // A discard is only a hint.
+        if (request != Qemu.Request.Discard)
+        {
+            disk.Change(content => content.Write(first, count, stamp));
+        }
+    }
+
+    byte[] Submit(Qemu.Request request, int first = 0, int count = 0, int stamp = 0)
+    {
+        for (sequence++; ;)
+        {
+            var used = Qemu;
+            try
+            {
+                return used.Submit(sequence, request, first, count, stamp);
+            }
+            catch (Retry) when (IsMigrating || Qemu != used)
+            {
+                Thread.Sleep(50);
+            }
+        }
+    }
+}

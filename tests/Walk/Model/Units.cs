@@ -1,0 +1,6 @@
+namespace OvirtSpm.Walk.Model;
+
+static class Units
+{
+    public const int MiB = 1 << 20, BlockBytes = 4096, ExtentBytes = 4 * MiB;
+}

@@ -1,0 +1,88 @@
+namespace OvirtSpm.Walk.Operations;
+
+/// <summary>Each failure strikes one host while the step's operations run, and ends by itself.</summary>
+static class Failures
+{
+    public static Operation[] All =>
+    [
+        Failure("kill-node", outage => outage.Node.WhileDown(Libc.Sigkill, outage.Wait)),
+        Failure("restart-node", outage => outage.Node.WhileDown(Libc.Sigterm, outage.Wait)),
+        Failure("kill-gateway", outage => outage.Host.Gateway.WhileDown(Libc.Sigkill, outage.Wait)),
+        Failure("freeze-node", Freeze),
+        Failure("fail-storage", outage => BreakPaths(outage, LunView.PathState.Failing)),
+        Failure("hang-storage", outage => BreakPaths(outage, LunView.PathState.Hanging)),
+        Failure("cut-network", CutNetwork),
+        Failure("power-off", PowerOff),
+        Failure("kill-qemu", KillQemu) with { When = pool => pool.Guests is not [] },
+        Failure("interrupt-client", outage => outage.User.Pool.Clients.Interrupt(outage.User.Random.Pick([Libc.Sigint, Libc.Sigkill]))),
+    ];
+
+    static Operation Failure(string name, Action<Outage> inject) => new(name, user =>
+    {
+        var (pool, random, domain) = (user.Pool, user.Random, user.AnyDomain);
+        var spm = pool.Spms[domain];
+        var host = random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Qemu.Host)]);
+        var isLong = random.OneIn(3) && pool.Layout.LongOutages;
+        var duration = Pool.IoTimeout * ((isLong ? 12 : 0) + 3 * random.NextDouble());
+        // Counting the SPM's writes places the failure inside an operation, whatever the speed of the machine.
+        var writes = spm.Luns.Writes + random.Next(1, 40);
+        Thread.Sleep(random.Next(500));
+        SpinWait.SpinUntil(() => spm.Luns.Writes >= writes, random.Next(200, 2000));
+        pool.Victim = host;
+        Transcript.Add($"# {name}: host {host}, {duration.TotalSeconds:0.0} s; the SPM of {domain} was {spm}");
+        inject(new Outage(user, host, host.Nodes[domain], duration, isLong));
+        Transcript.Add($"# {name} ends");
+        (pool.Victim, pool.IsFailing) = (null, false);
+    }) { IsFailure = true };
+
+    static void Freeze(Outage outage)
+    {
+        var process = outage.Node.Process;
+        process.Signal(Libc.Sigstop);
+        outage.Wait();
+        process.Signal(Libc.Sigcont);
+    }
+
+    static void BreakPaths(Outage outage, LunView.PathState state)
+    {
+        outage.Host.SetPaths(state);
+        outage.Wait();
+        outage.Host.SetPaths(LunView.PathState.Up);
+    }
+
+    static void CutNetwork(Outage outage)
+    {
+        outage.Host.SetLink(isUp: false);
+        outage.Wait();
+        outage.Host.SetLink(isUp: true);
+    }
+
+    static void PowerOff(Outage outage)
+    {
+        var (user, host) = (outage.User, outage.Host);
+        host.PowerOff();
+        outage.Wait();
+        if (outage.IsLong && user.Random.OneIn(2) && !host.IsOn)
+        {
+            var confirmation = Background.Start(() => Retry.Try(() => user.Spm($"host confirm-dead {host} --yes {host}")));
+            Fault.Unless(confirmation.Wait(Hang.Limit), "confirm-dead does not finish");
+        }
+        if (!PowerSwitch.IsOff(host))
+        {
+            host.PowerOn();
+        }
+    }
+
+    static void KillQemu(Outage outage)
+    {
+        if (outage.User.Pool.Guests is [_, ..] guests)
+        {
+            outage.User.Random.Pick(guests).Qemu.Stop(Libc.Sigkill);
+        }
+    }
+
+    sealed record Outage(Operator User, Host Host, Service Node, TimeSpan Duration, bool IsLong)
+    {
+        public void Wait() => Thread.Sleep(Duration);
+    }
+}

@@ -1,0 +1,99 @@
+using System.CommandLine;
+using System.Diagnostics;
+
+namespace OvirtSpm.Walk;
+
+/// <summary><c>./spm walk</c>. Exits with 1 if it finds a fault.</summary>
+static class WalkCommand
+{
+    const string DirectoryVariable = "SPM_WALK_DIRECTORY";
+
+    static readonly Option<int> seed = new("--seed") { Description = "selects the pool and the steps", Required = true };
+    static readonly Option<double?> minutes = new("--minutes") { Description = "start no step after this time; default 5" };
+    static readonly Option<int?> steps = new("--steps") { Description = "run this many steps" };
+    static readonly Option<FileInfo> program = new Option<FileInfo>("--program") { Description = "the spm to test" }.AcceptExistingOnly();
+    static readonly Option<FileInfo> replay = new Option<FileInfo>("--replay") { Description = "a file of steps" }.AcceptExistingOnly();
+    static readonly Option<string[]> only = Names("--only", "enable these operations and failures instead of a random subset");
+    static readonly Option<string[]> without = Names("--without", "disable these operations and failures");
+    static readonly Option<int?> patience = new("--patience") { Description = "seconds that the pool has to recover; default 180" };
+    static readonly Option<bool> keep = new("--keep") { Description = "keep the logs and the storage even if no fault is found" };
+
+    public static string Executable => Path.Combine(AppContext.BaseDirectory, "Walk");
+
+    /// <summary>What this machine lacks, or null.</summary>
+    public static string? Missing => !Environment.IsPrivilegedProcess ? "root"
+        : Array.Find(["/dev/fuse", "/dev/loop-control"], device => !File.Exists(device))
+        ?? Array.Find(["qemu-system-x86_64", "qemu-img", "qemu-storage-daemon", "lvs", "losetup", "ip"], tool =>
+            !$"{Environment.GetEnvironmentVariable("PATH")}".Split(':').Any(directory => File.Exists($"{directory}/{tool}")));
+
+    public static int Run(string[] arguments)
+    {
+        var command = new RootCommand("Run random operations and failures on three hosts, and check the pool after each step.")
+            { seed, minutes, steps, program, replay, only, without, patience, keep };
+        command.SetAction(parsed => Environment.GetEnvironmentVariable(DirectoryVariable) is { } directory
+            ? Walk(parsed, directory) : RunIsolated(arguments, parsed.GetValue(keep)));
+        var parsed = command.Parse(arguments);
+        var exitCode = parsed.Invoke();
+        return parsed.Errors.Count > 0 ? 2 : exitCode;
+    }
+
+    static Option<string[]> Names(string name, string description) =>
+        new Option<string[]>(name) { Description = description, AllowMultipleArgumentsPerToken = true, HelpName = "NAME" }
+            .AcceptOnlyFromAmong([.. Generator.Names]);
+
+    /// <summary>No process, mount or network link outlives the namespaces, however the walk ends.</summary>
+    static int RunIsolated(string[] arguments, bool keepsFiles)
+    {
+        if (Missing is { } missing)
+        {
+            Console.Error.WriteLine($"spm: the walk needs {missing}.");
+            return 2;
+        }
+        var directory = Directory.CreateTempSubdirectory("walk-").FullName;
+        Environment.SetEnvironmentVariable(DirectoryVariable, directory);
+        // The shell is the namespace's init process, which reaps orphans.
+        using var walk = Process.Start("setpriv",
+        [
+            "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--kill-child", "--mount-proc",
+            "env", "--default-signal", "sh", "-c", "\"$@\"; exit $?", "init", Executable, "walk", .. arguments,
+        ]);
+        walk.WaitForExit();
+        if (walk.ExitCode != 1 && !keepsFiles)
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+        return walk.ExitCode;
+    }
+
+    static int Walk(ParseResult parsed, string directory)
+    {
+        var tested = parsed.GetValue(program)?.FullName ?? Path.Combine(AppContext.BaseDirectory, "spm");
+        List<Step>? recorded;
+        try
+        {
+            recorded = parsed.GetValue(replay) is { } file ? Step.Parse(File.ReadLines(file.FullName)) : null;
+        }
+        catch (FormatException invalid)
+        {
+            Console.Error.WriteLine($"spm: {invalid.Message}");
+            return 2;
+        }
+        Environment.CurrentDirectory = directory;
+        var generator = new Generator(parsed.GetValue(seed), parsed.GetValue(only)!, parsed.GetValue(without)!, tested);
+        var pool = new Pool(tested, generator.Layout);
+        var count = parsed.GetValue(steps) ?? recorded?.Count;
+        var limit = parsed.GetValue(minutes) ?? (count is null ? 5 : double.MaxValue);
+        Console.WriteLine($"seed {parsed.GetValue(seed)} in {directory}: {generator}");
+        var walker = new Walker(pool, parsed.GetValue(patience) is { } seconds ? TimeSpan.FromSeconds(seconds) : Hang.Limit);
+        var plan = (recorded ?? generator.Steps(pool)).Take(count ?? int.MaxValue).TakeWhile(_ => Transcript.Elapsed.TotalMinutes < limit);
+        if (walker.Run(plan) is not { } fault)
+        {
+            return 0;
+        }
+        Console.WriteLine($"FAULT: {fault}\nAll commands are in {directory}/commands.log, next to the nodes' logs. To replay the steps:");
+        Console.WriteLine($"./spm walk --seed {parsed.GetValue(seed)} --replay {directory}/steps --program {tested}"
+            + string.Concat(new[] { only, without }.Where(option => parsed.GetValue(option) is [_, ..])
+                .Select(option => $" {option.Name} {string.Join(' ', parsed.GetValue(option)!)}")));
+        return 1;
+    }
+}

@@ -1,0 +1,26 @@
+namespace OvirtSpm.Walk;
+
+[Trait("suite", "cluster")]
+public sealed class WalkTests
+{
+    [Fact]
+    public void A_fixed_walk_finds_no_fault() => Walk("--seed 1 --steps 20 --only snapshot compact backup resize extend reduce copy "
+        + "overlay rename fill trim discards kill-node");
+
+    [Fact(Explicit = true)]
+    public void Six_walks_with_new_seeds_find_no_fault()
+    {
+        for (var count = 0; count < 6; count++)
+        {
+            Walk($"--seed {Random.Shared.Next()} --minutes 5");
+        }
+    }
+
+    static void Walk(string options)
+    {
+        Assert.SkipWhen(WalkCommand.Missing is not null, $"the walk needs {WalkCommand.Missing}; run ./spm test as root on Debian");
+        var (exitCode, output, errors) = Tool.Start([WalkCommand.Executable, "walk", .. options.Split(' ')]).Finish();
+        Assert.True(exitCode == 0, $"{output}\n{errors}");
+        TestContext.Current.TestOutputHelper?.WriteLine(output);
+    }
+}

@@ -1,0 +1,99 @@
+namespace OvirtSpm.Walk;
+
+/// <summary>Runs steps, and checks the invariants after each one.</summary>
+/// <param name="patience">How long commands and recovery may take once no failure is active.</param>
+sealed class Walker(Pool pool, TimeSpan patience)
+{
+    const int AuditInterval = 10;
+
+    readonly Summary summary = new();
+    readonly LogCheck logs = new();
+
+    /// <returns>The first fault, or null.</returns>
+    public string? Run(IEnumerable<Step> steps)
+    {
+        string? fault = null;
+        try
+        {
+            Await(pool.Start);
+            var storage = new StorageCheck(pool);
+            Await(() => Retry.Run("the pool starts", () => StateCheck.Nodes(pool)));
+            Await(() => SpaceOperations.Prepare(new Operator(pool, 0)));
+            foreach (var (index, step) in steps.Index())
+            {
+                File.AppendAllText("steps", $"{step}\n");
+                Transcript.BeginStep($"{step}  # step {index + 1}");
+                var before = pool.Disks;
+                Perform(step);
+                var audits = (index + 1) % AuditInterval == 0
+                    || step.Parts.Any(part => part.Operation.IsFailure || part.Operation.Scope >= Scope.AllDisks);
+                Check(storage, audits, disk => !before.Contains(disk) || step.Parts.Any(part => part.Disk == disk.Id));
+            }
+            Transcript.BeginStep("# final check");
+            Check(storage, audits: true, _ => true);
+            Await(() => SpaceOperations.RemoveFillers(new Operator(pool, 0)));
+            Await(() => Retry.Run("all warnings clear", () => StateCheck.Warnings(pool, allowsLowSpace: false)));
+        }
+        catch (Exception failed)
+        {
+            fault = failed is Fault ? failed.Message : $"{failed}";
+            Console.WriteLine(Transcript.CurrentStep);
+            pool.SaveState();
+        }
+        summary.Print();
+        return fault;
+    }
+
+    void Perform(Step step)
+    {
+        // In a replay, a disk may be in another state than in the recorded run.
+        var parts = step.Parts.Where(part => part.Operation.Targets(pool).Contains(part.Disk)).ToList();
+        summary.Add([.. parts.Select(part => part.Operation)]);
+        pool.Guests.ForEach(guest => guest.Resume());
+        pool.IsFailing = parts.Exists(part => part.Operation.IsFailure);
+        Await([.. parts.Select(part => (Action)(() =>
+            part.Operation.Run(new Operator(pool, part.Seed), pool.Disks.Find(disk => disk.Id == part.Disk)!)))]);
+    }
+
+    void Check(StorageCheck storage, bool audits, Func<Disk, bool> isChanged)
+    {
+        pool.Guests.ForEach(guest => guest.Idle());
+        Await(() => Retry.Run("the pool matches the model", () =>
+        {
+            StateCheck.Nodes(pool);
+            StateCheck.Guests(pool);
+            StateCheck.Tasks(pool);
+            var volumes = pool.Volumes();
+            VolumeCheck.Run(pool.Disks, volumes);
+            storage.Run(volumes, pool.Disks.Where(disk => audits || isChanged(disk)));
+        }));
+        if (audits)
+        {
+            Await(() => pool.Disks.ForEach(BackupCheck.Run), () => Retry.Run("the domains are intact and all warnings clear", () =>
+            {
+                StateCheck.Warnings(pool, allowsLowSpace: true);
+                StateCheck.Domains(pool);
+                storage.CheckMetadata();
+            }));
+        }
+    }
+
+    void Await(params Action[] actions)
+    {
+        var work = Task.WhenAll(actions.Select(Background.Start));
+        var all = Task.WhenAll(work, Background.Start(() => Housekeeping.Run(pool, work)));
+        for (var calmSince = Transcript.Elapsed; ;)
+        {
+            var isDone = all.Wait(500);
+            logs.Run();
+            Background.ThrowIfFailed();
+            if (isDone)
+            {
+                return;
+            }
+            calmSince = pool.IsFailing ? Transcript.Elapsed : calmSince;
+            Fault.Unless(Transcript.Elapsed - calmSince < patience,
+                $"still waiting after {patience.TotalSeconds} s without a failure:\n{Retry.Pending}");
+        }
+    }
+}
