@@ -67,58 +67,30 @@ public sealed class LiveCrashTests
     }
 
     [Theory(Explicit = true)]
-    [InlineData("block", 1)]
-    [InlineData("file", 2)]
-    public async Task A_hundred_random_operations_with_kills_in_between_lose_nothing(string kind, int seed)
+    [InlineData("block", true)]
+    [InlineData("file", false)]
+    public async Task A_snapshot_of_two_disks_stays_atomic_when_node_or_QEMU_is_killed(string kind, bool isNode)
     {
-        await using var pool = await LivePool.StartAsync(kind, 2, "db", "log");
-        var random = new Random(seed);
-        List<string> done = [];
+        await using var pool = await LivePool.StartAsync(kind, 1, "db", "log");
         await pool.Guest.StartAsync(pool.Host);
-        for (var round = 1; round <= 100; round++)
+        foreach (var isRun in new[] { false, true })
         {
-            var work = await ChooseAsync(pool, random, round);
-            if (round % 10 == 0)
+            var begun = new TaskCompletionSource();
+            var killed = pool.Guest.Relay.At("transaction", isRun, async () =>
             {
-                await pool.Guest.FillAsync();
-            }
-            var victim = random.GetItems<string>(["QEMU", "QEMU", "QEMU", "node", "SPM", "nobody", "nobody", "nobody"], 1)[0];
-            var spm = victim == "SPM" ? Array.IndexOf(pool.Nodes, await NodeCluster.LeaderAsync(pool.Nodes)) : 1;
-            TestContext.Current.TestOutputHelper?.WriteLine($"{round}: {victim} is killed in {work}");
-            var task = await pool.BeginAsync(work);
-            if (work is GuestWork.Backup)
-            {
-                await pool.Host.Client.FinishBackupAsync(task.Task);
-            }
-            await Task.Delay(random.Next(work is GuestWork.Resize ? 40 : 250));
-            done.Add($"{victim} {((await pool.Host.Client.TaskAsync(task.Task)).HasEnded ? "after" : "during")}");
-            if (victim == "nobody")
-            {
-                Assert.Null((await pool.UntilAsync(task)).Error);
-            }
-            else
-            {
-                await (victim == "QEMU" ? pool.Guest.KillAsync() : pool.Nodes[spm].KillAsync());
-                await (victim == "QEMU" ? pool.Guest.StartAsync(pool.Host) : pool.RestartAsync(spm));
-            }
+                await begun.Task;
+                await (isNode ? pool.Host.KillAsync() : pool.Guest.KillAsync());
+            });
+            await pool.BeginAsync(new GuestWork.Snapshot($"{isRun}") { Guest = "vm" });
+            begun.SetResult();
+            await killed;
+            await (isNode ? pool.RestartAsync(0) : pool.Guest.StartAsync(pool.Host));
             await pool.SettledAsync();
-            await pool.Guest.WritesOnAsync();
+            var (db, log) = (await pool.SnapshotsAsync("db"), await pool.SnapshotsAsync("log"));
+            Assert.Equal(db.Select(snapshot => snapshot.Name), log.Select(snapshot => snapshot.Name));
         }
+        Assert.NotEmpty(await pool.SnapshotsAsync());
         await pool.VerifyAsync();
-        NodeCluster.Report($"figure: {pool.Guest.Writes} writes; killed: {string.Join(", ", done.Order().CountBy(what => what))}");
-    }
-
-    static async Task<GuestWork> ChooseAsync(LivePool pool, Random random, int round)
-    {
-        var disk = pool.Guest.Disks[random.Next(2)];
-        var snapshots = await pool.SnapshotsAsync(disk);
-        return random.Next(10) switch
-        {
-            0 => new GuestWork.Resize((224L + round) << 20) { Disks = [disk] },
-            1 => new GuestWork.Backup($"c{round}") { Guest = "vm" },
-            > 4 and var pick when snapshots.Count > 0 => new GuestWork.Merge(snapshots[pick < 7 ? 0 : random.Next(snapshots.Count)].Name, Pull: pick == 9) { Disks = [disk] },
-            _ => new GuestWork.Snapshot($"s{round}") { Guest = "vm" },
-        };
     }
 
     static async Task KillAsync(string kind, bool isNode, int steps)

@@ -12,10 +12,7 @@ sealed class ChainDisk : IAsyncDisposable
 
     readonly bool readOnly;
 
-    ChainDisk(ChildProcess daemon, string uri, ActivateVolumeReply active) => (this.daemon, Uri, readOnly, LeafSocket) = (daemon, uri, active.ReadOnly, active.Socket);
-
-    /// <summary>Where the node serves the volume itself, without what is below it.</summary>
-    public string LeafSocket { get; }
+    ChainDisk(ChildProcess daemon, string uri, ActivateVolumeReply active) => (this.daemon, Uri, readOnly) = (daemon, uri, active.ReadOnly);
 
     /// <summary>What the disk reads as, raw.</summary>
     public string Uri { get; }
