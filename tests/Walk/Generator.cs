@@ -42,7 +42,7 @@ sealed class Generator
             {
                 yield break;
             }
-            if (random.OneIn(3))
+            if (random.OneIn(2))
             {
                 Add(parts, pool, enabled.Where(operation => operation.IsFailure));
             }

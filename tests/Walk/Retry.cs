@@ -24,7 +24,10 @@ sealed class Retry(string message) : Exception(message)
         pending[key] = goal;
         for (var delayMilliseconds = 100; Try(attempt) is { } failed; delayMilliseconds = Math.Min(delayMilliseconds * 2, 3000))
         {
-            pending[key] = $"{goal}: {failed.Message}";
+            if (pending[key] != $"{goal}: {failed.Message}")
+            {
+                Transcript.Add($"# waiting: {pending[key] = $"{goal}: {failed.Message}"}");
+            }
             Thread.Sleep(delayMilliseconds);
         }
         pending.TryRemove(key, out _);

@@ -10,11 +10,15 @@ sealed partial class Clients(string program)
     const int NoSpace = 12;
 
     readonly ConcurrentDictionary<Process, string> running = [];
+    readonly ConcurrentQueue<TimeSpan> durations = [];
     TimeSpan mayFenceUntil;
 
     public bool MayFence => running.Values.Any(NeedsDisk().IsMatch) || Transcript.Elapsed < mayFenceUntil;
 
     public bool IsTransferring => running.Values.Any(Transfers().IsMatch);
+
+    /// <summary>The median of the last successful commands.</summary>
+    public TimeSpan TypicalDuration => durations.TakeLast(9).Order().ToList() is [_, ..] last ? last[last.Count / 2] : TimeSpan.Zero;
 
     /// <summary>Set when a command is refused for lack of space.</summary>
     public bool LacksSpace { get; set; }
@@ -23,7 +27,7 @@ sealed partial class Clients(string program)
     public string Run(Host host, string line)
     {
         var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        var process = host.Start([program, .. words]);
+        var (started, process) = (Transcript.Elapsed, host.Start([program, .. words]));
         Transcript.Add($"{host}$ spm {running[process] = line = string.Join(' ', words)}");
         var (exitCode, output, errors) = process.Finish();
         if (exitCode != 0 && NeedsDisk().IsMatch(line))
@@ -34,6 +38,7 @@ sealed partial class Clients(string program)
         running.TryRemove(process, out _);
         if (exitCode == 0)
         {
+            durations.Enqueue(Transcript.Elapsed - started);
             return output;
         }
         var message = $"'{line}' on {host} exited with {exitCode}: {errors} {output}".ReplaceLineEndings(" ");

@@ -21,14 +21,14 @@ static class DiskOperations
         new("delete-template", disk => disk.IsTemplate, Delete) { When = pool => pool.Disks.All(one => one.Template is null), Weight = 1 },
         new("rename", disk => disk.IsWritable, Rename) { Weight = 3 },
         new("set-legality", disk => disk.IsStopped, SetLegality) { Weight = 2 },
-        new("resize", disk => (disk.IsThin || disk.IsStopped) && disk.Content.SizeBytes < 32 * MiB, Resize) { Locks = ["chains"] },
+        new("resize", disk => (disk.IsThin || disk.IsStopped) && disk.Content.SizeBytes <= 28 * MiB, Resize) { Locks = ["chains"] },
         new("extend", disk => disk is { IsThin: true, Domain: Pool.Main }, Extend) { Weight = 3, Locks = ["chains"] },
         new("reduce", disk => disk is { IsThin: true, IsStopped: true, Domain: Pool.Main }, Reduce) { Scope = Scope.SharedDisk },
     ];
 
     static bool HasNoTemplate(Pool pool) => !pool.Disks.Exists(disk => disk.IsTemplate);
 
-    static Content Empty(Operator user) => Content.Zeros(user.Random.Next(2, 5) * ExtentBytes);
+    static Content Empty(Operator user) => Content.Zeros(user.Random.Next(8, 17) * MiB);
 
     static Disk Add(Operator user, string command, Content content)
     {
@@ -103,7 +103,7 @@ static class DiskOperations
 
     static void Resize(Operator user, Disk disk)
     {
-        var sizeBytes = disk.Content.SizeBytes + ExtentBytes;
+        var sizeBytes = disk.Content.SizeBytes + user.Random.Next(1, 5) * MiB;
         user.Finish($"{(disk.IsThin ? "volume resize" : "volume extend")} {disk} {sizeBytes}");
         disk.Change(content => content.Grow(sizeBytes));
     }

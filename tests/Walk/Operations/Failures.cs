@@ -24,10 +24,10 @@ static class Failures
         var host = random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Qemu.Host)]);
         var isLong = random.OneIn(3) && pool.Layout.LongOutages;
         var duration = Pool.IoTimeout * ((isLong ? 12 : 0) + 3 * random.NextDouble());
-        // Counting the SPM's writes places the failure inside an operation, whatever the speed of the machine.
-        var writes = spm.Luns.Writes + random.Next(1, 40);
-        Thread.Sleep(random.Next(500));
-        SpinWait.SpinUntil(() => spm.Luns.Writes >= writes, random.Next(200, 2000));
+        // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
+        Thread.Sleep(pool.Clients.TypicalDuration * (0.3 + 1.3 * random.NextDouble()));
+        var writes = spm.Luns.Writes + random.Next(1, 10);
+        SpinWait.SpinUntil(() => spm.Luns.Writes >= writes, 200);
         pool.Victim = host;
         Transcript.Add($"# {name}: host {host}, {duration.TotalSeconds:0.0} s; the SPM of {domain} was {spm}");
         inject(new Outage(user, host, host.Nodes[domain], duration, isLong));

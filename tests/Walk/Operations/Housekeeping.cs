@@ -26,7 +26,7 @@ static class Housekeeping
     {
         var pool = user.Pool;
         if (pool.Volumes(Pool.Main).Find(SpaceOperations.IsBallast) is { } ballast && (pool.Clients.LacksSpace
-            || pool.Get(Pool.Main, "domain").Number("freeBytes") < 2 * ExtentBytes
+            || pool.Get(Pool.Main, "domain").Number("freeBytes") < 8 * MiB
             || pool.Nodes.Any(node => StateCheck.Running(node.Get("guest-tasks")).Any(task => task["guest"].Text("waits") != ""))))
         {
             user.Spm($"volume delete {ballast.Uuid} --domain main");

@@ -39,7 +39,7 @@ static class SpaceOperations
 
     public static void RemoveFillers(Operator user) => user.Delete(Pool.Main, volume => volume.IsFiller);
 
-    static void Fill(Operator user) => Allocate(user, "filler-ballast", ReserveBytes + user.Random.Next(8) * ExtentBytes);
+    static void Fill(Operator user) => Allocate(user, "filler-ballast", ReserveBytes + user.Random.Next(29) * MiB);
 
     /// <summary>A single attempt, because it competes with the step's other operations for the space.</summary>
     static void Allocate(Operator user, string alias, long leftBytes) => Retry.Try(() =>

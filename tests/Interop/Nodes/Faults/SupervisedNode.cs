@@ -12,7 +12,7 @@ sealed class SupervisedNode(NodeCluster cluster, int hostId, WriteHold? hold = n
     const int SigStop = 19, SigCont = 18;
 
     /// <summary>Above what a hand-over takes, below the time in which a dead SPM is replaced: a frozen node must not stop a client.</summary>
-    public TimeSpan ClientPatience { get; init; } = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan ClientPatience = TimeSpan.FromSeconds(3);
 
     static readonly ConcurrentDictionary<string, NodeClient> clients = [];
 
