@@ -6,6 +6,9 @@ sealed class Walker(Pool pool, TimeSpan patience)
 {
     const int AuditInterval = 10;
 
+    /// <summary>Longer, because a node shows some warnings for a minute after their cause.</summary>
+    const int WarningInterval = 40;
+
     readonly Summary summary = new();
     readonly LogCheck logs = new();
 
@@ -28,6 +31,10 @@ sealed class Walker(Pool pool, TimeSpan patience)
                 var audits = (index + 1) % AuditInterval == 0
                     || step.Parts.Any(part => part.Operation.IsFailure || part.Operation.Scope >= Scope.AllDisks);
                 Check(storage, audits, disk => !before.Contains(disk) || step.Parts.Any(part => part.Disk == disk.Id));
+                if ((index + 1) % WarningInterval == 0)
+                {
+                    Await(() => Retry.Run("all warnings clear", () => StateCheck.Warnings(pool, allowsLowSpace: true)));
+                }
             }
             Transcript.BeginStep("# final check");
             Check(storage, audits: true, _ => true);
@@ -69,9 +76,8 @@ sealed class Walker(Pool pool, TimeSpan patience)
         }));
         if (audits)
         {
-            Await(() => pool.Disks.ForEach(BackupCheck.Run), () => Retry.Run("the domains are intact and all warnings clear", () =>
+            Await(() => pool.Disks.ForEach(BackupCheck.Run), () => Retry.Run("the domains are intact", () =>
             {
-                StateCheck.Warnings(pool, allowsLowSpace: true);
                 StateCheck.Domains(pool);
                 storage.CheckMetadata();
             }));
