@@ -22,9 +22,9 @@ static partial class StateCheck
     {
         foreach (var disk in pool.Disks)
         {
-            if (disk.Guest is { } guest && (!guest.IsIdle || guest.Qemu.HasExited))
+            if (disk.Guest is { } guest && (!guest.IsIdle || guest.Vm.HasExited))
             {
-                throw new Retry($"the guest of {disk.Name} cannot write (state {guest.Qemu.State}), "
+                throw new Retry($"the guest of {disk.Name} cannot write (state {guest.Vm.State}), "
                     + $"with {pool.Get(disk.Domain, "domain").Number("freeBytes") / MiB} MiB free");
             }
         }

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Walk.Hosts;
 
 /// <summary>Writes, zeroes, discards and verifies ranges of a disk in changing sizes, and keeps the disk's model up to date.</summary>
-sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
+sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
 {
     static int requests;
 
@@ -12,7 +12,7 @@ sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
 
     public static int Requests => requests;
 
-    public Qemu Qemu { get; set; } = qemu;
+    public Vm Vm { get; set; } = vm;
 
     /// <summary>While set, the guest outlives its QEMU process.</summary>
     public bool IsMigrating { get; set; }
@@ -30,11 +30,11 @@ sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
     {
         Retry.Try(() =>
         {
-            for (var (count, maxBlocks) = (0, 0); !Qemu.HasExited || IsMigrating; Thread.Sleep(40))
+            for (var (count, maxBlocks) = (0, 0); !Vm.HasExited || IsMigrating; Thread.Sleep(40))
             {
                 if (activity is not Activity.Idle and var current)
                 {
-                    maxBlocks = count++ % 16 == 0 ? random.Pick([4, 16, 32, 64, 256, Qemu.MaxBlocks]) : maxBlocks;
+                    maxBlocks = count++ % 16 == 0 ? random.Pick([4, 16, 32, 64, 256, Vm.MaxBlocks]) : maxBlocks;
                     Access(random.OneIn(2) ? maxBlocks : random.Next(maxBlocks) + 1, mustWrite: current == Activity.Finishing);
                     if (current == Activity.Finishing)
                     {
@@ -43,24 +43,24 @@ sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
                 }
             }
         });
-        Fault.Unless(Qemu.WasStopped, $"{Qemu.Name}, the guest of {disk.Name}, exited: {Qemu.Log}");
+        Fault.Unless(Vm.WasStopped, $"{Vm.Name}, the guest of {disk.Name}, exited: {Vm.Log}");
         HasEnded = true;
     }
 
     void Access(int count, bool mustWrite)
     {
         var first = random.Next(disk.Content.SizeBytes / BlockBytes - count + 1) & (random.OneIn(2) ? ~15 : ~0);
-        var request = mustWrite ? Qemu.Request.Write : random.Next(10) switch
+        var request = mustWrite ? Vm.Request.Write : random.Next(10) switch
         {
-            < 2 => Qemu.Request.Read,
-            < 3 when discards => Qemu.Request.Zero,
-            < 6 when discards => Qemu.Request.Discard,
-            _ => Qemu.Request.Write,
+            < 2 => Vm.Request.Read,
+            < 3 when discards => Vm.Request.Zero,
+            < 6 when discards => Vm.Request.Discard,
+            _ => Vm.Request.Write,
         };
-        var stamp = request == Qemu.Request.Write ? 1 + random.Next(Qemu.Stamps - count) : 0;
+        var stamp = request == Vm.Request.Write ? 1 + random.Next(Vm.Stamps - count) : 0;
         Interlocked.Increment(ref requests);
         File.AppendAllText($"logs/{disk.Id}.io", $"{DateTime.UtcNow:HH:mm:ss.fff} {request} {first}+{count} {stamp}\n");
-        if (request == Qemu.Request.Read)
+        if (request == Vm.Request.Read)
         {
             var difference = disk.Content.Compare(Submit(request, first, count), first);
             Fault.Unless(difference is null, $"the guest of {disk.Name} read wrong data: {difference}");
@@ -68,24 +68,24 @@ sealed class Guest(Disk disk, Qemu qemu, Random random, bool discards)
         }
         disk.Change(content => content.Write(first, count, stamp, isCertain: false));
         Submit(request, first, count, stamp);
-        Submit(Qemu.Request.Flush);
+        Submit(Vm.Request.Flush);
         // A discard is only a hint.
-        if (request != Qemu.Request.Discard)
+        if (request != Vm.Request.Discard)
         {
             disk.Change(content => content.Write(first, count, stamp));
         }
     }
 
-    byte[] Submit(Qemu.Request request, int first = 0, int count = 0, int stamp = 0)
+    byte[] Submit(Vm.Request request, int first = 0, int count = 0, int stamp = 0)
     {
         for (sequence++; ;)
         {
-            var used = Qemu;
+            var used = Vm;
             try
             {
                 return used.Submit(sequence, request, first, count, stamp);
             }
-            catch (Retry) when (IsMigrating || Qemu != used)
+            catch (Retry) when (IsMigrating || Vm != used)
             {
                 Thread.Sleep(50);
             }

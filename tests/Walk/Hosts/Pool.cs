@@ -76,7 +76,7 @@ sealed class Pool(string program, Layout layout)
             ip link add switch up type bridge
             cd luns; truncate -s 10G {string.Join(' ', Luns)}
             """);
-        Qemu.WriteFirmware();
+        Vm.WriteFirmware();
         Hosts = [new(this, "a", 1), new(this, "b", 2), new(this, "c", 3)];
         Task.WaitAll(Domains.Select(domain => Background.Start(() =>
         {

@@ -20,7 +20,7 @@ static class BackupOperations
         {
             var (name, failed) = ($"c{user.Seed}x{++attempts}", (Retry?)null);
             var backup = disk.Record(name, () => failed = Retry.Try(() =>
-                user.Spm($"volume backup {disk} --auto --to backup --checkpoint {name} --full-every 3 {options}", disk.Guest?.Qemu.Host)));
+                user.Spm($"volume backup {disk} --auto --to backup --checkpoint {name} --full-every 3 {options}", disk.Guest?.Vm.Host)));
             // Whatever has a manifest must be valid, even if the command has failed.
             if (failed is null || BackupCheck.ManifestOf(name) is not null)
             {
@@ -33,12 +33,12 @@ static class BackupOperations
 
     static void Serve(Operator user, Disk disk) => Retry.Run($"serve a backup of {disk.Name}", () =>
     {
-        if (disk.Guest is not { Qemu: { HasExited: false } qemu })
+        if (disk.Guest is not { Vm: { HasExited: false } vm })
         {
             return;
         }
-        foreach (var earlier in StateCheck.Running(qemu.Host.Nodes[disk.Domain].Get("guest-tasks"))
-            .Where(task => task.Text("kind") == "backup" && task["guest"].Text("name") == qemu.Name))
+        foreach (var earlier in StateCheck.Running(vm.Host.Nodes[disk.Domain].Get("guest-tasks"))
+            .Where(task => task.Text("kind") == "backup" && task["guest"].Text("name") == vm.Name))
         {
             user.Spm($"task cancel {earlier["task"]} --domain {disk.Domain}");
         }

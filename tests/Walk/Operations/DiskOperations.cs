@@ -111,7 +111,7 @@ static class DiskOperations
     static void Extend(Operator user, Disk disk)
     {
         var sizeBytes = Math.Min(disk.Top!.AllocatedBytes + ExtentBytes, disk.Content.SizeBytes);
-        Retry.Run($"extend {disk.Name}", () => user.Spm($"volume extend {disk} {sizeBytes}", disk.Guest?.Qemu.Host));
+        Retry.Run($"extend {disk.Name}", () => user.Spm($"volume extend {disk} {sizeBytes}", disk.Guest?.Vm.Host));
         disk.Extended = (disk.Top.Uuid, sizeBytes);
     }
 

@@ -21,7 +21,7 @@ static class Failures
     {
         var (pool, random, domain) = (user.Pool, user.Random, user.AnyDomain);
         var spm = pool.Spms[domain];
-        var host = random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Qemu.Host)]);
+        var host = random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Vm.Host)]);
         var isLong = random.OneIn(3) && pool.Layout.LongOutages;
         var duration = Pool.IoTimeout * ((isLong ? 12 : 0) + 3 * random.NextDouble());
         // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
@@ -77,7 +77,7 @@ static class Failures
     {
         if (outage.User.Pool.Guests is [_, ..] guests)
         {
-            outage.User.Random.Pick(guests).Qemu.Stop(Libc.Sigkill);
+            outage.User.Random.Pick(guests).Vm.Stop(Libc.Sigkill);
         }
     }
 

@@ -16,7 +16,7 @@ static class GuestOperations
     {
         if (disk.Guest is { } guest)
         {
-            guest.Qemu.Stop(Libc.Sigterm);
+            guest.Vm.Stop(Libc.Sigterm);
             Retry.Until($"the guest of {disk.Name} ends", () => guest.HasEnded);
             Retry.Run($"release {disk.Name}", () => ReleaseIfDead(user, disk));
         }
@@ -27,10 +27,10 @@ static class GuestOperations
         Retry.Unless(disk.GuestLock.TryEnter(), "the guest is starting, stopping or migrating");
         try
         {
-            if (disk.Guest is { HasEnded: true, Qemu: var qemu })
+            if (disk.Guest is { HasEnded: true, Vm: var vm })
             {
-                Forget(user, qemu);
-                Deactivate(user, disk, qemu.Host);
+                Forget(user, vm);
+                Deactivate(user, disk, vm.Host);
                 disk.Guest = null;
             }
         }
@@ -40,13 +40,13 @@ static class GuestOperations
         }
     }
 
-    static void Forget(Operator user, Qemu qemu)
+    static void Forget(Operator user, Vm vm)
     {
-        foreach (var (domain, node) in qemu.Host.Nodes)
+        foreach (var (domain, node) in vm.Host.Nodes)
         {
-            if (node.Get("guests").Items().Exists(guest => guest.Text("name") == qemu.Name))
+            if (node.Get("guests").Items().Exists(guest => guest.Text("name") == vm.Name))
             {
-                user.Spm($"guest forget {qemu.Name} --domain {domain}", qemu.Host);
+                user.Spm($"guest forget {vm.Name} --domain {domain}", vm.Host);
             }
         }
     }
@@ -66,17 +66,17 @@ static class GuestOperations
     static void Start(Operator user, Disk disk)
     {
         using var held = disk.GuestLock.EnterScope();
-        var (host, qemu) = (user.AnyHost, (Qemu)null!);
-        Retry.Run($"start a guest on {disk.Name}", () => qemu = new Qemu(host, user.Spm($"volume activate {disk}", host), false));
-        disk.Guest = new Guest(disk, qemu, new Random(user.Seed), user.Pool.Layout.Discards);
+        var (host, vm) = (user.AnyHost, (Vm)null!);
+        Retry.Run($"start a guest on {disk.Name}", () => vm = new Vm(host, user.Spm($"volume activate {disk}", host), false));
+        disk.Guest = new Guest(disk, vm, new Random(user.Seed), user.Pool.Layout.Discards);
         Background.Start(disk.Guest.Run);
-        user.Finish($"guest watch --qmp {qemu.Qmp} --domain {disk.Domain} --on {host}", () => qemu.HasExited);
+        user.Finish($"guest watch --qmp {vm.Qmp} --domain {disk.Domain} --on {host}", () => vm.HasExited);
     }
 
     static void Migrate(Operator user, Disk disk)
     {
         using var held = disk.GuestLock.EnterScope();
-        if (disk.Guest is not { Qemu: var source } guest)
+        if (disk.Guest is not { Vm: var source } guest)
         {
             return;
         }
@@ -88,7 +88,7 @@ static class GuestOperations
             {
                 return;
             }
-            var target = new Qemu(host, user.Spm($"guest migrate-prepare {disk}", host), isIncoming: true);
+            var target = new Vm(host, user.Spm($"guest migrate-prepare {disk}", host), isIncoming: true);
             var failed = Retry.Try(() =>
                 user.Spm($"guest migrate --qmp {target.Qmp} --via tcp:{host.Address}:{4000 + target.Number} --domain {disk.Domain}", host));
             if (failed is not null && !HasArrived(user, disk, source, target))
@@ -97,18 +97,18 @@ static class GuestOperations
                 Retry.Run($"forget {target.Name}", () => Forget(user, target));
                 throw failed;
             }
-            guest.Qemu = target;
+            guest.Vm = target;
             Retry.Until($"{source.Name} exits after its migration", () => source.HasExited);
         });
         guest.IsMigrating = false;
-        if (guest.Qemu == source)
+        if (guest.Vm == source)
         {
             Retry.Run($"undo the preparation of {disk.Name}", () => Deactivate(user, disk, host));
         }
     }
 
     /// <summary>The outcome of a migration whose command has failed.</summary>
-    static bool HasArrived(Operator user, Disk disk, Qemu source, Qemu target)
+    static bool HasArrived(Operator user, Disk disk, Vm source, Vm target)
     {
         var hasArrived = false;
         user.AwaitEndOfFailure();

@@ -36,7 +36,7 @@ static class HostOperations
     static void Forget(Operator user)
     {
         var (host, domain) = (user.AnyHost, user.AnyDomain);
-        user.Pool.Disks.FindAll(disk => disk.Guest?.Qemu.Host == host).ForEach(disk => GuestOperations.Stop(user, disk));
+        user.Pool.Disks.FindAll(disk => disk.Guest?.Vm.Host == host).ForEach(disk => GuestOperations.Stop(user, disk));
         host.Nodes[domain].WhileDown(Libc.Sigterm, () => user.Finish($"host forget {host} --domain {domain}",
             () => !Lists(user.Pool.Get(domain, "hosts"), host.Name)));
     }

@@ -8,7 +8,7 @@ namespace OvirtSpm.Walk.Hosts;
 /// A request is placed in guest memory through the qtest socket. The guest's CPU submits it at the next timer tick, so a paused guest
 /// issues no I/O, an error pauses the guest, and a pending request migrates with it.
 /// </remarks>
-sealed class Qemu
+sealed class Vm
 {
     public const int Stamps = 1536, MaxBlocks = 1024;
 
@@ -23,7 +23,7 @@ sealed class Qemu
     bool isStopped;
 
     /// <param name="disk">The options that the activation printed.</param>
-    public Qemu(Host host, string disk, bool isIncoming)
+    public Vm(Host host, string disk, bool isIncoming)
     {
         (Host, powerCuts, Number) = (host, host.PowerCuts, Interlocked.Increment(ref started));
         process = host.StartLogged(Name,
