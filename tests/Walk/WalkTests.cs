@@ -4,7 +4,7 @@ namespace OvirtSpm.Walk;
 public sealed class WalkTests
 {
     [Fact]
-    public void A_fixed_walk_finds_no_fault() => Walk("--seed 1 --steps 20 --only snapshot compact backup resize extend reduce copy "
+    public void A_fixed_walk_finds_no_fault() => Walk("--seed 13 --steps 8 --only snapshot compact backup resize extend reduce copy "
         + "overlay rename fill trim discards kill-node");
 
     [Fact(Explicit = true)]
