@@ -18,11 +18,21 @@ static class NodeLog
     {
         var forJournal = JournalStream.IsStandardError(Environment.GetEnvironmentVariable("JOURNAL_STREAM"));
         // A last resort: the runtime raises this only when it collects the task.
-        TaskScheduler.UnobservedTaskException += (_, lost) => Defects.Note(lost.Exception.GetBaseException(), "a background operation");
+        TaskScheduler.UnobservedTaskException += (_, lost) =>
+        {
+            if (lost.Exception.GetBaseException() is var failed && !IsClosedConnection(failed))
+            {
+                Defects.Note(failed, "a background operation");
+            }
+        };
         return Open(levels, new NodeLogProvider(
             (level, text) => Console.Error.WriteLine(forJournal ? ForJournal(level, text) : ForTerminal(DateTime.UtcNow, text)),
             OpenAudit()));
     }
+
+    /// <summary>The message transport does not await its writes, which fail like this when a peer has died.</summary>
+    public static bool IsClosedConnection(Exception failed) =>
+        failed is ObjectDisposedException && failed.StackTrace?.Contains("at DotNetty.", StringComparison.Ordinal) == true;
 
     public static ILogger Open(string? levels, ILoggerProvider provider)
     {
