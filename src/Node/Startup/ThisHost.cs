@@ -49,7 +49,7 @@ static class ThisHost
     /// <summary>The version of this program.</summary>
     public static string Build => Revision.Split('+')[0];
 
-    /// <summary>The version with its commit hash, as published in the host record. Only the hash distinguishes releases.</summary>
+    /// <summary>The version with its commit hash, as published in the host record. The hash distinguishes builds.</summary>
     public static string Revision => string.Concat(InformationalVersion.Take(HostRecord.MostBuildBytes));
 
     static string InformationalVersion =>
