@@ -1,5 +1,5 @@
 # Prometheus alerting rules. List this file under rule_files, as docker/prometheus.yml does.
-# The `for` durations assume the default timeouts (T = 10 s, W = 60 s: docs/operating.md#timeouts).
+# The `for` durations assume the default timeouts (T = 10 s, W = 60 s: docs/failover.md#timeouts).
 # With longer timeouts, increase them for SpmMissing and SpmHostNotJoined.
 # The rules expect scrape jobs named "spm" or "ovirt-spm", and treat each job as one pool.
 groups:
@@ -15,7 +15,7 @@ groups:
           description: >-
             Failover should have completed by now. Running guests continue until their disks need more space. Volumes cannot be
             created, changed or deleted.
-          runbook: docs/operating.md#no-host-becomes-spm
+          runbook: docs/troubleshooting.md#no-host-becomes-spm
 
       # Node startup takes at most 160 s.
       - alert: SpmHostNotJoined
@@ -27,7 +27,7 @@ groups:
           description: >-
             The node on {{ or $labels.host $labels.instance }} is running without its host id. It cannot become SPM, and the other
             hosts consider this host dead. The most likely cause is that it cannot reach the LUN.
-          runbook: docs/operating.md#a-host-without-its-lease
+          runbook: docs/troubleshooting.md#a-host-without-its-lease
 
       # An upgrade takes seconds; startup after a host crash takes one minute.
       - alert: SpmNodeDown
@@ -39,7 +39,7 @@ groups:
           description: >-
             The node or its host is down, or unreachable over the network. While the node is down, its guests' I/O blocks, and
             after 25 s the guests are paused.
-          runbook: docs/operating.md#a-host-has-died
+          runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: SpmHostNotReached
         expr: spm_peers_unreachable > 0
@@ -50,7 +50,7 @@ groups:
           description: >-
             These hosts are alive and using the LUN. If one of them is the SPM, extend requests for guests on
             {{ or $labels.host $labels.instance }} may fail. If several hosts cannot reach the same host, check that host first.
-          runbook: docs/operating.md#which-host-is-the-spm
+          runbook: docs/troubleshooting.md#a-host-is-unreachable
 
       # The node's own warning looks only one hour ahead, at the growth rate of the last few minutes.
       # This rule requires sustained growth, so that creating one large disk does not trigger it.
@@ -63,7 +63,7 @@ groups:
           description: >-
             This forecast uses the growth rate of the last six hours. When the pool is full, guests that need space are paused.
             The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/operating.md#space
+          runbook: docs/troubleshooting.md#the-pool-is-filling-up
 
       - alert: SpmPoolFull
         expr: spm_space_level >= 2
@@ -75,7 +75,7 @@ groups:
             its reserve left{{ else }}is full{{ end }}
           description: >-
             When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/operating.md#space
+          runbook: docs/troubleshooting.md#the-pool-is-filling-up
 
       # Do not page for guests that the node resumes automatically after a short storage outage.
       - alert: SpmGuestsPaused
@@ -87,7 +87,7 @@ groups:
           description: >-
             QEMU paused them because a read or write on a disk failed. 'spm guest list' on {{ or $labels.host $labels.instance }}
             lists the guests and the reason.
-          runbook: docs/operating.md#guests-are-paused
+          runbook: docs/troubleshooting.md#guests-are-paused
 
       # Extend requests are retried every few seconds. During a failover there is no SPM to grant them.
       - alert: SpmExtendsFail
@@ -99,7 +99,7 @@ groups:
           description: >-
             Their disks need more space, but every request is refused. A guest is paused when its disk is full. 'spm status' on
             {{ or $labels.host $labels.instance }} shows the reason.
-          runbook: docs/operating.md#extend-requests-fail
+          runbook: docs/troubleshooting.md#extend-requests-fail
 
       - alert: SpmInterim
         expr: spm_interim == 1
@@ -109,7 +109,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} is still the interim SPM"
           description: >-
             The deposed SPM has neither stepped down nor been proven dead. Thin volumes are extended; other changes are refused.
-          runbook: docs/operating.md#quick-takeover
+          runbook: docs/troubleshooting.md#a-quick-takeover-is-stuck
 
       - alert: SpmHostFenced
         expr: increase(spm_events_total{kind="host-fenced"}[1h]) > 0
@@ -118,7 +118,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} has fenced a host"
           description: >-
             The host was powered off, and its volumes were released. 'spm events' identifies it.
-          runbook: docs/operating.md#fencing
+          runbook: docs/troubleshooting.md#a-host-was-fenced
 
       - alert: SpmFencingFails
         expr: increase(spm_events_total{kind="fence-failed"}[15m]) > 0
@@ -127,7 +127,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} could not fence a host"
           description: >-
             That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
-          runbook: docs/operating.md#fencing
+          runbook: docs/troubleshooting.md#fencing-fails
 
       - alert: SpmNoWatchdog
         expr: spm_watchdog_unsafe == 1
@@ -138,7 +138,7 @@ groups:
           description: >-
             If {{ or $labels.host $labels.instance }} hangs while it is the SPM, a write queued in its kernel can reach the LUN
             after another host has taken over.
-          runbook: docs/operating.md#watchdog
+          runbook: docs/troubleshooting.md#late-writes
 
       - alert: SpmLateWrite
         expr: increase(spm_stale_writes_total[1h]) > 0
@@ -148,7 +148,7 @@ groups:
           description: >-
             {{ or $labels.host $labels.instance }} detected the late write and repaired the metadata. No data is lost. The
             previous SPM's host needs a watchdog; 'spm events' identifies that host.
-          runbook: docs/operating.md#watchdog
+          runbook: docs/troubleshooting.md#late-writes
 
       - alert: SpmBackupOld
         expr: min by (disk, image) (spm_backup_age_seconds) > 36 * 3600
@@ -158,7 +158,7 @@ groups:
           summary: Disk {{ $labels.disk }} has had no successful backup for 36 hours
           description: >-
             'journalctl -u spm-backup' on its guest's host shows the reason.
-          runbook: docs/operating.md#a-backup-is-overdue
+          runbook: docs/troubleshooting.md#a-backup-is-overdue
 
       - alert: SpmEventsLost
         expr: increase(spm_events_dropped_total[1h]) > 0
@@ -167,4 +167,4 @@ groups:
           summary: The event log is missing events from {{ or $labels.host $labels.instance }}
           description: >-
             The output of 'spm events' is incomplete. Nothing else depends on the event log.
-          runbook: docs/operating.md#the-event-log
+          runbook: docs/troubleshooting.md#events-are-missing

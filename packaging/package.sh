@@ -87,7 +87,8 @@ make_package() {
     "$writer" manual "$stage/usr/share" >/dev/null || die "the manual could not be written."
     find "$stage/usr/share/man" -type f -exec gzip -9n {} +
     mkdir -p "$doc/examples" && mv "$stage/usr/share/spm/node.json" "$doc/examples/" && rmdir "$stage/usr/share/spm"
-    cp "$root"/docker/alerts.yml "$root"/docker/grafana/dashboards/*.json "$doc/examples/"
+    cp "$root"/docker/grafana/dashboards/*.json "$doc/examples/"
+    guides "$doc" || die "the guides could not be copied."
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 
     cp "$root/packaging/spm-node.service" "$root/packaging/spm-local@.service" "$stage/usr/lib/systemd/system/"
@@ -120,6 +121,13 @@ make_package() {
     rm -rf "$stage"
     exec 9>&-
     echo "$output/ovirt-spm_${version}_$arch.deb"
+}
+
+# guides DIRECTORY: installs the guides and the alerts that refer to them. A link into the source tree becomes plain text.
+guides() {
+    cp -r "$root/README.md" "$root/docs" "$1/" &&
+        sed -i -E 's,\[([^]]+)\]\((\.\./([^)#]+)|(tests/[^)#]+|[A-Z]+\.md))[^)]*\),\1 (\3\4 in the source),g' "$1"/{,docs/}*.md &&
+        sed 's| docs/| /usr/share/doc/ovirt-spm/docs/|' "$root/docker/alerts.yml" >"$1/examples/alerts.yml"
 }
 
 # plugin_package VERSION CHANGELOG FILE

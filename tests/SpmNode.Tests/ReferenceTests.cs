@@ -10,7 +10,7 @@ using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests;
 
-/// docs/reference.md and the program say the same: what one has and the other has not is named, with the line to write or to remove.
+/// The reference and the program say the same: what one has and the other has not is named, with the line to write or to remove.
 public sealed partial class ReferenceTests
 {
     /// <summary>Stands for each part of a path that is a name or an id.</summary>
@@ -52,7 +52,8 @@ public sealed partial class ReferenceTests
     {
         var shared = ReferencePage.Rows("shared option").SelectMany(row => row.Code("shared option")).Select(code => code.Split(' ')[0]);
         var together = ReferencePage.Rows("command").Where(row => row.Cells.Values.Any(cell => cell.Contains("#shared-options", StringComparison.Ordinal))).SelectMany(row => row.Code("command"));
-        Same("options without a description of their own", "the table of shared options", together.Distinct(), shared);
+        Same("options without a description of their own", "the table of shared options",
+            together.Select(code => code.Split(' ')[0]).Distinct(), shared);
     }
 
     [Fact]
@@ -69,11 +70,11 @@ public sealed partial class ReferenceTests
             var row = rows.Single(pair => pair.Route == $"{route}").Row;
             Assert.True(
                 route.Body is null || row.Code("body").Contains(route.Body.Name),
-                $"{ReferencePage.Name}:{row.Line}: the body of '{route}' is `{route.Body?.Name}`; the page says '{row["body"]}'.");
+                $"{row.Page}:{row.Line}: the body of '{route}' is `{route.Body?.Name}`; the page says '{row["body"]}'.");
             var (status, said) = await AskAsync(http, route);
             Assert.True(
                 status == HttpStatusCode.TemporaryRedirect == row["answered by"].StartsWith("SPM", StringComparison.Ordinal),
-                $"{ReferencePage.Name}:{row.Line}: '{route}' is answered by '{row["answered by"]}', but a node that is not the SPM answers it with {(int)status} {said}. "
+                $"{row.Page}:{row.Line}: '{route}' is answered by '{row["answered by"]}', but a node that is not the SPM answers it with {(int)status} {said}. "
                 + "A cell that begins with SPM means: other nodes redirect it.");
         }
     }
@@ -82,9 +83,9 @@ public sealed partial class ReferenceTests
     public void Requests_and_replies_that_the_page_names_exist()
     {
         var known = typeof(Refusal).Assembly.GetTypes().Select(type => type.Name).ToHashSet();
-        var named = ReferencePage.Rows("route").SelectMany(row => row.Code("body").Concat(row.Code("reply")).Where(code => char.IsAsciiLetterUpper(code[0])).Select(code => (row.Line, code))).ToList();
+        var named = ReferencePage.Rows("route").SelectMany(row => row.Code("body").Concat(row.Code("reply")).Where(code => char.IsAsciiLetterUpper(code[0])).Select(code => (row.Page, row.Line, code))).ToList();
         Assert.NotEmpty(named);
-        Assert.All(named, one => Assert.True(known.Contains(one.code), $"{ReferencePage.Name}:{one.Line}: there is no `{one.code}` in src/Contracts: write what it is called now."));
+        Assert.All(named, one => Assert.True(known.Contains(one.code), $"{one.Page}:{one.Line}: there is no `{one.code}` in src/Contracts: write what it is called now."));
     }
 
     [Fact]
@@ -114,7 +115,7 @@ public sealed partial class ReferenceTests
             rows.Select(row => $"{row.Code("key").Single()}: {row["type"]}, default {row.Code("default").SingleOrDefault() ?? "–"}"));
         Same(
             "options of 'spm node' beside the key that each sets", "the table of settings",
-            SpmVerb.All.Single(verb => verb.Name == "node").Options.Select(option => option.Name).Where(name => name != "--config"), rows.SelectMany(row => row.Code("option")));
+            SpmVerb.All.Single(verb => verb.Name == "node").Options.Select(NameOf).Where(name => name != "--config"), rows.SelectMany(row => row.Code("option")));
     }
 
     [Fact]
@@ -151,13 +152,16 @@ public sealed partial class ReferenceTests
         yield return string.Join(' ', verb.Command.Arguments.Select(Placeholder).Prepend(name));
         foreach (var option in verb.Options)
         {
-            yield return $"{name}: {string.Join(' ', [option.Name, .. Words(SpmVerb.WordsOf(option))])}";
+            yield return $"{name}: {string.Join(' ', [NameOf(option), .. Words(SpmVerb.WordsOf(option))])}";
             if (option.Required)
             {
-                yield return $"{name}: {option.Name} is required";
+                yield return $"{name}: {NameOf(option)} is required";
             }
         }
     }
+
+    /// <summary>The manual uses the synonym that suits every kind of storage.</summary>
+    static string NameOf(Option option) => option.Aliases.Contains("--domain") ? "--domain" : option.Name;
 
     /// <summary>HOST, [FILE…] or off|on.</summary>
     static string Placeholder(Argument argument)
@@ -180,7 +184,7 @@ public sealed partial class ReferenceTests
     {
         var (name, option) = line.Split(": ") is [var before, var behind] ? (before, behind.Split(' ')[0]) : (CommandName().Match(line).Value, null);
         var verb = SpmVerb.All.Single(verb => $"spm {verb.Name}" == name);
-        return (option is null ? verb.Command : (Symbol)verb.Options.Single(one => one.Name == option)).Description?.Split('\n')[0];
+        return (option is null ? verb.Command : (Symbol)verb.Options.Single(one => NameOf(one) == option)).Description?.Split('\n')[0];
     }
 
     static string Kind(Type type) => (Nullable.GetUnderlyingType(type) ?? type) switch

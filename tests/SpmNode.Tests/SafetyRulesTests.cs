@@ -2,12 +2,15 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.SpmNode.Tests;
 
-/// The headings of docs/safety.md are the rules (R), promises (S, L) and checkers (C), and the rules for domains on files (F), that a comment may cite.
+/// A comment may cite the guarantees (S, L) and rules (R, F, G) in docs/, and the checkers (C) in the simulation's README.
 public partial class SafetyRulesTests
 {
-    const string Page = "docs/safety.md";
+    const string Page = "docs/rules*.md";
 
     static readonly string Root = Clone.Root;
+
+    static readonly string Text =
+        string.Concat(Directory.GetFiles(Root, Page).Append(Clone.At("docs/safety.md")).Select(File.ReadAllText));
 
     [Fact]
     public void Every_rule_that_a_comment_cites_has_a_heading()
@@ -27,7 +30,7 @@ public partial class SafetyRulesTests
     [Fact]
     public void Every_test_and_mutant_that_the_page_names_exists()
     {
-        var (page, tests) = (File.ReadAllText(Path.Combine(Root, Page)), Sources("tests").Select(File.ReadAllText).ToList());
+        var (page, tests) = (Text, Sources("tests").Select(File.ReadAllText).ToList());
         var missing = NamedTest().Matches(page)
             .Where(named => !tests.Exists(text => text.Contains($"class {named.Groups[1]}") && text.Contains($" {named.Groups[2]}(")))
             .Concat(NamedMutant().Matches(page).Where(named => !tests.Exists(text => text.Contains($"new(\"{named.Groups[1]}\", \""))))
@@ -65,7 +68,8 @@ public partial class SafetyRulesTests
 
     static List<string> Headings()
     {
-        var headings = Heading().Matches(File.ReadAllText(Path.Combine(Root, Page))).Select(heading => heading.Groups[1].Value).ToList();
+        var checkers = Checker().Matches(File.ReadAllText(Clone.At("tests/Simulation/README.md")));
+        var headings = Heading().Matches(Text).Concat(checkers).Select(heading => heading.Groups[1].Value).ToList();
         Assert.NotEmpty(headings);
         Assert.Distinct(headings);
         return headings;
@@ -96,8 +100,11 @@ public partial class SafetyRulesTests
     [GeneratedRegex(@"\b(R\d+[a-z]?|[SLG]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
     private static partial Regex Citation();
 
-    [GeneratedRegex(@"^### ([RSLCFG]\d+[a-z]?): ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^### ([RSLFG]\d+[a-z]?): ", RegexOptions.Multiline)]
     private static partial Regex Heading();
+
+    [GeneratedRegex(@"^\| (C\d+)\b", RegexOptions.Multiline)]
+    private static partial Regex Checker();
 
     [GeneratedRegex(@"`(\w+Tests)\.(\w+)`")]
     private static partial Regex NamedTest();

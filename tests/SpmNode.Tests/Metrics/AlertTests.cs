@@ -40,22 +40,18 @@ public sealed partial class AlertTests
     [Fact]
     public async Task Each_alert_leads_to_a_section_that_says_what_to_do()
     {
-        var sections = (await File.ReadAllTextAsync(Clone.At("docs/operating.md"))).Split("\n#").Select(section => section.TrimStart('#', ' ')).ToList();
+        var sections = (await File.ReadAllTextAsync(Clone.At("docs/troubleshooting.md"))).Split("\n#");
         Assert.All(rules, rule =>
         {
             var anchor = Runbook().Match(rule).Groups[1].Value;
-            var section = sections.SingleOrDefault(section => Anchor(section.Split('\n')[0]) == anchor);
-            Assert.True(section is not null, $"{Name(rule)}: docs/operating.md has no section #{anchor}.");
-            Assert.True(
-                section.Contains("**Action", StringComparison.Ordinal) || section.Contains("look at", StringComparison.Ordinal),
-                $"{Name(rule)}: #{anchor} does not say what to do.");
+            var section = sections.SingleOrDefault(section => MarkdownLinks.Anchor(section.Split('\n')[0]) == anchor);
+            Assert.True(section is not null, $"{Name(rule)}: docs/troubleshooting.md has no section #{anchor}.");
+            Assert.Contains(Name(rule), section, StringComparison.Ordinal);
+            Assert.Contains("**Action", section, StringComparison.Ordinal);
         });
     }
 
     static string Name(string rule) => rule.Split('\n')[0];
-
-    /// <summary>As GitHub makes it of a heading.</summary>
-    static string Anchor(string heading) => NoAnchor().Replace(heading.ToLowerInvariant(), "").Replace(' ', '-');
 
     static IReadOnlyCollection<string> MetricsOf(string query) => [.. Metric().Matches(query).Select(metric => metric.Groups[1].Value).Distinct()];
 
@@ -68,9 +64,6 @@ public sealed partial class AlertTests
     [GeneratedRegex(@"\b(spm_\w+?)(?:_bucket|_sum|_count)?\b")]
     private static partial Regex Metric();
 
-    [GeneratedRegex(@"runbook: docs/operating\.md#(\S+)")]
+    [GeneratedRegex(@"runbook: docs/troubleshooting\.md#(\S+)")]
     private static partial Regex Runbook();
-
-    [GeneratedRegex(@"[^\w -]")]
-    private static partial Regex NoAnchor();
 }

@@ -22,6 +22,11 @@ public sealed partial class PackageTests
             var version = VersionElement().Match(File.ReadAllText(Clone.At("Directory.Build.props"))).Groups[1].Value;
             Assert.Equal(version, Tool.Run("dpkg-deb", "-f", package.Trim(), "Version").Trim().Split('+')[0]);
             Assert.Equal(version, Spm("--version").Split('+')[0].Trim());
+            var manual = $"{folder}/root/usr/share/doc/ovirt-spm";
+            Assert.Empty(Directory.GetFiles(manual, "*.md", SearchOption.AllDirectories).SelectMany(Surface.MarkdownLinks.Broken));
+            var runbooks = Regex.Matches(File.ReadAllText($"{manual}/examples/alerts.yml"), @"runbook: (\S+)");
+            Assert.NotEmpty(runbooks);
+            Assert.All(runbooks, link => Assert.True(Surface.MarkdownLinks.Resolves($"{folder}/root{link.Groups[1]}"), link.Value));
             var plugin = Assert.Single(folder.GetFiles("ovirt-spm-proxmox_*_all.deb")).FullName;
             Assert.Contains($"ovirt-spm (>= {version}", Tool.Run("dpkg-deb", "-f", plugin, "Depends"));
             Assert.Contains("./usr/share/perl5/PVE/Storage/Custom/SpmPlugin.pm", Tool.Run("dpkg-deb", "-c", plugin));

@@ -2,14 +2,13 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
-/// <summary><c>docs/reference.md</c>: its tables, found by what stands above their first column.</summary>
+/// <summary>The tables of the reference pages, found by the heading of their first column.</summary>
 static partial class ReferencePage
 {
-    public const string Name = "docs/reference.md";
+    public const string Name = "docs/reference*.md";
 
-    public static string Path { get; } = Clone.At(Name);
-
-    static readonly Lazy<IReadOnlyList<Row>> rows = new(() => [.. Read(File.ReadAllLines(Path))]);
+    static readonly Lazy<IReadOnlyList<Row>> rows =
+        new(() => [.. Directory.GetFiles(Clone.Root, Name).Order(StringComparer.Ordinal).SelectMany(Read)]);
 
     /// <summary>Every row of every table whose first column has this heading.</summary>
     public static IReadOnlyList<Row> Rows(string firstColumn) => [.. rows.Value.Where(row => row.Table == firstColumn)];
@@ -17,23 +16,25 @@ static partial class ReferencePage
     /// <summary>What stands between the heading of its section and a table.</summary>
     public static string Above(string firstColumn)
     {
-        var before = File.ReadLines(Path).Take(Rows(firstColumn)[0].Line - 3).ToList();
+        var first = Rows(firstColumn)[0];
+        var before = File.ReadLines(first.Page).Take(first.Line - 3).ToList();
         return string.Join('\n', before.Skip(before.FindLastIndex(line => line.StartsWith('#')) + 1)).Trim();
     }
 
     /// <param name="Table">The heading of the first column.</param>
-    public sealed record Row(string Table, int Line, IReadOnlyDictionary<string, string> Cells)
+    public sealed record Row(string Table, string Page, int Line, IReadOnlyDictionary<string, string> Cells)
     {
-        public string this[string column] => Cells.TryGetValue(column, out var text) ? text : throw new KeyNotFoundException($"{Name}:{Line}: the table '{Table}' has no column '{column}'");
+        public string this[string column] => Cells.TryGetValue(column, out var text) ? text : throw new KeyNotFoundException($"{Page}:{Line}: the table '{Table}' has no column '{column}'");
 
         /// <summary>What is set as code in a cell.</summary>
         public IReadOnlyList<string> Code(string column) => [.. CodeSpan().Matches(this[column]).Select(span => span.Groups[1].Value)];
     }
 
-    internal static IEnumerable<Row> Read(IReadOnlyList<string> lines)
+    static IEnumerable<Row> Read(string page)
     {
+        var lines = File.ReadAllLines(page);
         string[] columns = [];
-        for (var at = 0; at < lines.Count; at++)
+        for (var at = 0; at < lines.Length; at++)
         {
             if (!lines[at].StartsWith('|'))
             {
@@ -46,8 +47,8 @@ static partial class ReferencePage
             else
             {
                 var cells = Cells(lines[at]);
-                Assert.True(cells.Length == columns.Length, $"{Name}:{at + 1}: {cells.Length} cells below {columns.Length} columns; a | inside a cell is written \\|");
-                yield return new Row(columns[0], at + 1, columns.Zip(cells).ToDictionary(pair => pair.First, pair => pair.Second));
+                Assert.True(cells.Length == columns.Length, $"{page}:{at + 1}: {cells.Length} cells below {columns.Length} columns; a | inside a cell is written \\|");
+                yield return new Row(columns[0], page, at + 1, columns.Zip(cells).ToDictionary(pair => pair.First, pair => pair.Second));
             }
         }
     }
