@@ -49,10 +49,12 @@ static class CommonOptions
         Description = "if a host in the domain appears dead, wait until it is proven dead",
     };
 
-    /// <summary>The node to contact: --url, then SPM_URL, then this host's node.</summary>
-    public static string UrlOf(ParseResult parsed, Option<string> url)
+    /// <summary>The node to contact: that of the chosen domain, then --url, then SPM_URL, then this host's node.</summary>
+    public static string UrlOf(ParseResult parsed, Option<string> url) => CommandTarget.Of(parsed)?.Url ?? UrlOf(parsed.GetValue(url));
+
+    public static string UrlOf(string? typed)
     {
-        if ((parsed.GetValue(url) ?? Environment.GetEnvironmentVariable("SPM_URL")) is { Length: > 0 } given)
+        if ((typed ?? Environment.GetEnvironmentVariable("SPM_URL")) is { Length: > 0 } given)
         {
             return TypedAddress.Parse(given);
         }
@@ -62,9 +64,17 @@ static class CommonOptions
         return local;
     }
 
+    /// <summary>The storage that <c>--domain</c> stands for; null if the command goes to a node.</summary>
+    public static string? Location(this ParseResult parsed, Option<string> lun) =>
+        CommandTarget.Of(parsed) is { } target ? target.Location : parsed.GetValue(lun);
+
+    /// <summary>The storage for a command that takes several LUNs.</summary>
+    public static string[] Locations(this ParseResult parsed, Option<string[]> luns) =>
+        CommandTarget.Of(parsed)?.Location is { } location ? [location] : parsed.GetValue(luns) ?? [];
+
     /// <summary>A command's target: the storage itself if --domain is given, otherwise a node.</summary>
     public static (string? Lun, string? Url) Target(ParseResult parsed, Option<string> lun, Option<string> url) =>
-        parsed.GetValue(lun) is { } path ? (path, null) : (null, UrlOf(parsed, url));
+        parsed.Location(lun) is { } path ? (path, null) : (null, UrlOf(parsed, url));
 
     /// <param name="limit">The request timeout.</param>
     public static NodeClient NodeAt(ParseResult parsed, Option<string> url, TimeSpan? limit = null) => TokenClient.OfUser(UrlOf(parsed, url), limit);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -34,7 +35,7 @@ static class AccessVerbs
                 grant.By ?? "", $"{AccessToken.Kind}.{access.Pin}.{grant.Number}.…",
             }));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Add()
@@ -68,7 +69,7 @@ static class AccessVerbs
                 + "shown again.\nOn the other machine: SPM_TOKEN=TOKEN SPM_URL=HOST spm …; other clients send 'Authorization: Bearer "
                 + "TOKEN' over https and trust the certificate that 'spm access ca' prints."));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Remove()
@@ -86,7 +87,7 @@ static class AccessVerbs
             }
             Console.Out.WriteLine($"revoked the access of '{PlainText.Line(gone.Name)}'");
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Ca()
@@ -109,7 +110,7 @@ static class AccessVerbs
             }
             await Console.Out.WriteAsync(authority.Certificate);
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     /// <summary>Formats a date, with the time of day if it is within two days of now.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -11,7 +12,7 @@ static class ActivationVerbs
     static readonly Argument<string> reference = new("volume") { Description = "UUID, unique UUID prefix, or alias" };
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<string> on = CommonOptions.On();
-    static readonly Option<string?> domain = new("--domain", "--lun")
+    static readonly Option<string> domain = new("--domain", "--lun")
     {
         Description = "a domain on this host's local storage; no node is required",
     };
@@ -40,7 +41,7 @@ static class ActivationVerbs
         };
         command.SetAction(async (parsed, stop) =>
         {
-            if (parsed.GetValue(domain) is { } place)
+            if (parsed.Location(domain) is { } place)
             {
                 var own = await StorageKinds.Local(place, NeedsNode)
                     .ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), stop);
@@ -55,7 +56,7 @@ static class ActivationVerbs
             var active = await node.ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive));
             return PrintReply(parsed, active, parsed.GetValue(print));
         });
-        return command;
+        return command.In(DomainScope.Of(reference));
     }
 
     public static Command Check()
@@ -67,7 +68,7 @@ static class ActivationVerbs
             await using var node = await NodeAt(parsed);
             return Output.Report(await node.AskAsync(new CheckVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
         });
-        return command;
+        return command.In(DomainScope.Of(reference, onlyReads: true));
     }
 
     public static Command HandOver()
@@ -89,7 +90,7 @@ static class ActivationVerbs
             await source.DeactivateAsync(volume, force: false);
             return PrintReply(parsed, await target.ActivateAsync(volume, readOnly: false, exclusive: false), parsed.GetValue(print));
         });
-        return command;
+        return command.In(DomainScope.Of(reference));
     }
 
     public static Option<string> Print()
@@ -138,10 +139,10 @@ static class ActivationVerbs
         {
             if (parsed.GetValue(force))
             {
-                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => parsed.GetValue(domain) is { } local
+                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => parsed.Location(domain) is { } local
                     ? StorageKinds.Find(local).OpenReader() : CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20)));
             }
-            if (parsed.GetValue(domain) is { } place)
+            if (parsed.Location(domain) is { } place)
             {
                 VolumeOutput.PrintOne(
                     await StorageKinds.Local(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
@@ -152,7 +153,7 @@ static class ActivationVerbs
             await LoopDisk.DetachAsync(node, parsed.GetValue(reference)!);
             VolumeOutput.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
         });
-        return command;
+        return command.In(DomainScope.Of(reference));
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -42,9 +43,9 @@ static class AdoptVerbs
             var adoption = new Adoption(
                 new AdoptionOptions(parsed.GetValue(ioTimeout), parsed.GetValue(watchdog), parsed.GetValue(wait)),
                 parsed.GetResult(watchdog) is { Implicit: false }, parsed.GetValue(poolSize), parsed.GetValue(yes), parsed.GetValue(json));
-            await StorageKinds.Find(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).AdoptAsync(adoption, stop);
+            await StorageKinds.Find(parsed.Location(lun)!, parsed.GetValue(sectorSize)).AdoptAsync(adoption, stop);
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     public static Command Release()
@@ -57,9 +58,9 @@ static class AdoptVerbs
         };
         command.SetAction(async (parsed, stop) =>
         {
-            var place = StorageKinds.Find(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
+            var place = StorageKinds.Find(parsed.Location(lun)!, parsed.GetValue(sectorSize));
             Console.Out.WriteLine(await place.ReleaseAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop));
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -28,7 +29,7 @@ static class AttachmentVerbs
                 ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
             Output.Print(parsed.GetValue(json), attached, attached.Uri);
         });
-        return command;
+        return command.In(DomainScope.Of(disk));
     }
 
     public static Command Detach()
@@ -41,7 +42,7 @@ static class AttachmentVerbs
             var detached = await node.DetachAsync(parsed.GetValue(disk)!);
             Output.Print(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
         });
-        return command;
+        return command.In(DomainScope.Of(disk));
     }
 
     public static Command Plug()
@@ -59,7 +60,7 @@ static class AttachmentVerbs
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));
         });
-        return command;
+        return command.In(DomainScope.Of(disk));
     }
 
     public static Command Unplug()
@@ -73,7 +74,7 @@ static class AttachmentVerbs
             var removed = await node.UnplugAsync(new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!));
             Output.Print(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
         });
-        return command;
+        return command.In(DomainScope.Of(disk));
     }
 
     /// <summary>Prints a disk's permanent path for libvirt or virt-install (<c>spm volume info --print</c>).</summary>

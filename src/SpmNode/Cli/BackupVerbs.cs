@@ -97,7 +97,8 @@ static class BackupVerbs
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
             return 0;
         });
-        return command;
+        return command.In(parsed =>
+            parsed.GetValue(all) ? new DomainScope.Sequential(IncludesLocal: true) : DomainScope.Of(disks, guest)(parsed));
     }
 
     static Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
@@ -192,6 +193,6 @@ static class BackupVerbs
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
-        return command;
+        return command.In(DomainScope.Deferred);
     }
 }

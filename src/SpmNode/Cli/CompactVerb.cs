@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Volume;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -24,7 +25,7 @@ static class CompactVerb
             Output.Print(asJson, after, PlainText.Line($"compacted '{after.Alias ?? after.Volume}' from {SizeText.Format(beforeBytes)} "
                 + $"to {SizeText.Format(after.AllocatedBytes)}"));
         });
-        return command;
+        return command.In(DomainScope.Of(disk));
     }
 
     static async Task<(long BeforeBytes, VolumeReply After)> CompactAsync(

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -22,7 +23,7 @@ static class DiskVerbs
                 .SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name)).ToLookup(use => use.Volume, use => use.Name);
             Print([.. disks.Select(disk => Describe(disk, guests[disk.Top.Volume]))], parsed.GetValue(json));
         });
-        return new Command("disk", "Disks as guests see them, each with its snapshots") { list };
+        return new Command("disk", "Disks as guests see them, each with its snapshots") { list.In(DomainScope.All) };
     }
 
     static async Task<IReadOnlyList<GuestReply>> GuestsAsync(string url, string host)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -16,19 +17,20 @@ static class DoctorVerb
             + "hosts, and suggest fixes. Writes nothing.") { config, url, json };
         command.SetAction(async parsed =>
         {
+            var file = parsed.GetValue(config) ?? DomainRoute.Current?.Chosen?.Local?.File;
             var findings = new List<Finding>();
             await using var node = CommonOptions.NodeAt(parsed, url, RequestTimeout);
             try
             {
-                var options = NodeSettings.Read(parsed, parsed.GetValue(config));
+                var options = NodeSettings.Read(parsed, file);
                 findings.AddRange(await MachineCheck.RunAsync(options, StorageKinds.Find));
                 findings.AddRange(await FenceCheck.RunAsync(options, node));
             }
             catch (Refusal wrong)
             {
-                findings.Add(File.Exists(parsed.GetValue(config) ?? NodeSettings.DefaultFile)
+                findings.Add(File.Exists(file ?? NodeSettings.DefaultFile)
                     ? Finding.Wrong("settings", wrong.Message)
-                    : parsed.GetValue(config) is null && await AnswersAsync(node)
+                    : file is null && await AnswersAsync(node)
                     ? new Finding(true, "settings", "no configuration file, so only the running node is checked, not this host")
                     : Finding.Wrong("settings",
                         "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
@@ -37,7 +39,9 @@ static class DoctorVerb
             findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
         });
-        return command;
+        // The checks have their own timeouts.
+        return command.In(parsed =>
+            parsed.GetValue(config) is null ? new DomainScope.Concurrent(Timeout.InfiniteTimeSpan) : DomainScope.Home);
     }
 
     static async Task<bool> AnswersAsync(NodeClient node)

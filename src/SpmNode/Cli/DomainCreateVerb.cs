@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -80,6 +81,6 @@ static class DomainCreateVerb
             var created = await StorageKinds.All.Single(one => one.Name == parsed.GetValue(kind)).CreateAsync(address, wanted);
             DomainVerbs.Print(parsed.GetValue(json), created);
         });
-        return command;
+        return command.In(DomainScope.None);
     }
 }

@@ -17,7 +17,8 @@ static class DomainVerbs
 
     public static Command Create() => new("domain", "Storage domains")
     {
-        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device"), StorageKinds.Command("domain repair"),
+        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device").In(DomainScope.Home),
+        StorageKinds.Command("domain repair").In(DomainScope.Storage),
         DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
         GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
         DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),
@@ -52,7 +53,7 @@ static class DomainVerbs
                 + $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
             Console.WriteLine("Connect this LUN to every host of the pool, and hide it from lvm2 there with 'spm host setup'.");
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Info()
@@ -65,7 +66,7 @@ static class DomainVerbs
             await using var pool = Reader(parsed, where, url);
             Print(parsed.GetValue(json), await pool.AskAsync(new GetDomainRequest()));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Check()
@@ -78,7 +79,7 @@ static class DomainVerbs
             await using var pool = Reader(parsed, where, url);
             return Output.Report(await pool.AskAsync(new CheckDomainRequest()), parsed.GetValue(json));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static IStoragePool Reader(ParseResult parsed, Option<string> where, Option<string> url) =>
@@ -92,7 +93,7 @@ static class DomainVerbs
             { lun, devices, sectorSize, yes, wait };
         command.SetAction(async (parsed, stop) =>
         {
-            var address = new DomainAddress(parsed.GetValue(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices));
+            var address = new DomainAddress(parsed.Location(lun)!, parsed.GetValue(sectorSize), parsed.GetValue(devices));
             foreach (var kind in StorageKinds.All)
             {
                 if (await kind.FinishRemovalAsync(address))
@@ -105,7 +106,7 @@ static class DomainVerbs
                 await Console.Error.WriteLineAsync($"spm: {left}");
             }
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     internal static void Print(bool asJson, DomainReply reply)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -24,7 +25,7 @@ static class DrainDeviceVerbs
             Output.Print(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     public static Command Remove()
@@ -39,7 +40,7 @@ static class DrainDeviceVerbs
                 $"{reply.Path} removed: {SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}"
                 + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'wipefs -a' before you reuse it")));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Argument<string> Device() => new("device") { Description = "a LUN of the domain: its path, wwid:NAME, or its PV UUID" };

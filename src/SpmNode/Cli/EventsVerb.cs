@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -46,7 +47,7 @@ static class EventsVerb
             }
             await FollowAsync(pool, asked with { Limit = null }, events, parsed.GetValue(json), stop);
         });
-        return command;
+        return command.In(parsed => parsed.GetValue(follow) ? DomainScope.Home : DomainScope.All);
     }
 
     static async Task FollowAsync(IStoragePool pool, EventsRequest asked, IReadOnlyList<PoolEvent> events, bool json, CancellationToken stop)

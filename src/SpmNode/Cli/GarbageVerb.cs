@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -19,7 +20,7 @@ static class GarbageVerb
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, collect ? wait : null);
             return Print(await pool.AskAsync(new GarbageRequest(collect)), collect, parsed.GetValue(json));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static int Print(GarbageReply reply, bool collect, bool asJson)

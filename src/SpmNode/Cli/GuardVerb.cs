@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -38,7 +39,7 @@ static class GuardVerb
                 Output.WriteTable(["", ""], Rows(guard));
             }
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static IEnumerable<string[]> Rows(GuardReply guard) =>

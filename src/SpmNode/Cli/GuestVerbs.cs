@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Guests;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -44,7 +45,7 @@ static class GuestVerbs
             Print(parsed, [await node.WatchGuestAsync(new WatchGuestRequest(
                 parsed.GetValue(qmp)!, parsed.GetValue(name), parsed.GetValue(behavior), parsed.GetValue(killAfter), parsed.GetValue(agent)))]);
         });
-        return command;
+        return command.In(DomainScope.NamedForGuest);
     }
 
     static Command List()
@@ -55,7 +56,7 @@ static class GuestVerbs
             await using var node = await At(parsed);
             Print(parsed, await node.GuestsAsync());
         });
-        return command;
+        return command.In(DomainScope.All);
     }
 
     static Command Forget()
@@ -68,7 +69,7 @@ static class GuestVerbs
             await using var node = await At(parsed);
             Print(parsed, await node.ForgetGuestAsync(parsed.GetValue(name)!));
         });
-        return command;
+        return command.In(parsed => new DomainScope.OfGuest(parsed.GetValue(name)!));
     }
 
     static void Print(ParseResult parsed, IReadOnlyList<GuestReply> guests)

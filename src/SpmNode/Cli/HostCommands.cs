@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -13,7 +14,8 @@ static class HostCommands
     public static Command Create() => new("host",
         "Hosts of the pool")
     {
-        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(), StorageKinds.Command("host setup"),
+        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
+        StorageKinds.Command("host setup").In(DomainScope.Storage),
     };
 
     static Command List()
@@ -37,7 +39,7 @@ static class HostCommands
                     h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
                 }));
         });
-        return list;
+        return list.In(DomainScope.All);
     }
 
     static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
@@ -54,7 +56,7 @@ static class HostCommands
                 ? $"'{reply.To}' (host id {reply.ToHostId}) is already the SPM"
                 : $"'{reply.To}' (host id {reply.ToHostId}) took over as SPM from '{reply.From}' in {reply.Milliseconds:0} ms");
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static Command Prefer()
@@ -67,7 +69,7 @@ static class HostCommands
         var command = new Command("prefer", "Prefer a host as SPM. It requests a handover and never forces one.")
             { host, level, url, json };
         command.SetAction(parsed => SetPreferenceAsync(parsed, new HostWishesRequest(parsed.GetValue(level), null)));
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static Command Maintenance()
@@ -77,7 +79,7 @@ static class HostCommands
         var command = new Command("maintenance", "Set maintenance mode: the host hands over the SPM role if it has it, and never becomes "
             + "SPM. Persists across restarts.") { host, state, url, json };
         command.SetAction(parsed => SetPreferenceAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static Command Fence()
@@ -98,7 +100,7 @@ static class HostCommands
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) was fenced: {reply.Volumes} "
                 + $"{(reply.Volumes == 1 ? "volume" : "volumes")} released{(reply.Problem is { } why ? $". It is still off: {why}" : "")}");
         });
-        return command;
+        return command.In(DomainScope.Home);
 
         static bool Confirms(string question)
         {
@@ -123,7 +125,7 @@ static class HostCommands
                 + $"{(reply.Cleared.Count == 1 ? "volume" : "volumes")} released"
                 + (reply.Repaired > 0 ? $", {reply.Repaired} unreadable parts of its activation map rebuilt" : ""));
         });
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static Command Forget()
@@ -137,7 +139,7 @@ static class HostCommands
             var reply = await node.AskAsync(new ForgetHostRequest(parsed.GetValue(host)!.Trim()));
             Print(parsed, reply, PlainText.Line($"{(reply.Name is { } name ? $"forgot '{name}'; " : "")}host id {reply.HostId} is free"));
         });
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static Command Rekey()
@@ -152,7 +154,7 @@ static class HostCommands
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) has a new key; the old one is no longer trusted. If the old key "
                 + "was compromised, the pool's CA may be too: run 'spm access ca --renew'");
         });
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static async Task SetPreferenceAsync(ParseResult parsed, HostWishesRequest request)

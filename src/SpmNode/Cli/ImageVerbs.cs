@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Linux;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -53,7 +54,7 @@ static class ImageVerbs
         {
             optional, lun, volume, sectorSize, json,
         };
-        command.SetAction(async parsed => (parsed.GetValue(optional), parsed.GetValue(lun)) switch
+        command.SetAction(async parsed => (parsed.GetValue(optional), parsed.Location(lun)) switch
         {
             ({ } path, null) => await OnImageAsync(path, async area =>
             {
@@ -63,7 +64,7 @@ static class ImageVerbs
             (null, { } path) => await EndsAsync(path, parsed.GetValue(sectorSize), parsed.GetValue(volume), parsed.GetValue(json)),
             _ => throw Refusal.Invalid("specify either a file, or --lun and --volume."),
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     static Command Check() => OnFile("check", "Compare the tables of an image with its reference counts. Writes nothing; "

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -23,7 +24,7 @@ static class JournalVerbs
             }
             Print(journal);
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static void Print(JournalReply journal)

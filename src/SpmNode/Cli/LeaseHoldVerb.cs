@@ -4,6 +4,7 @@ using System.Text.Json;
 using OvirtSpm.Coordination.UserLeases;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.LeaseService;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -50,11 +51,11 @@ static class LeaseHoldVerb
             var events = new HoldEvents(wanted, parsed.GetValue(json));
             return await GuardAsync(
                 started => RunAsync(
-                    DomainAddress.FullName(parsed.GetValue(lun)!), parsed.GetValue(sectorSize), wanted, timeout, parsed.GetValue(words)!,
+                    DomainAddress.FullName(parsed.Location(lun)!), parsed.GetValue(sectorSize), wanted, timeout, parsed.GetValue(words)!,
                     events, started, stop),
                 events.Report);
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     /// <summary>Maps a failure to an exit code that shows whether the command may have run.</summary>

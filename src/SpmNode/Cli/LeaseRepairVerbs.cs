@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.UserLeases;
 using OvirtSpm.Node.LeaseService;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -18,7 +19,7 @@ static class LeaseRepairVerbs
             var wanted = UserLeaseName.Checked(parsed.GetValue(name)!);
             // Acquire and release the lease. This reuses the proof that the holder is dead, and increments the version like any change of
             // owner.
-            await using var lease = await StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize)).TakeLeaseAsync(
+            await using var lease = await StorageKinds.Shared(parsed.Location(lun)!, parsed.GetValue(sectorSize)).TakeLeaseAsync(
                 wanted, parsed.GetValue(wait) ? TimeSpan.FromHours(1) : TimeSpan.Zero,
                 note => Console.Error.WriteLine($"spm: {note}"), stop, onlyFromTheDead: true);
             if (await lease.ReleaseAsync() is { } why)
@@ -34,7 +35,7 @@ static class LeaseRepairVerbs
                 Console.Out.WriteLine($"the lease '{wanted}' is free");
             }
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     public static Command Repair(Option<string> lun, Option<int?> sectorSize, Option<bool> json)
@@ -53,7 +54,7 @@ static class LeaseRepairVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var wanted = parsed.GetValue(name) is { } given ? UserLeaseName.Checked(given) : null;
-            var place = StorageKinds.Shared(parsed.GetValue(lun)!, parsed.GetValue(sectorSize));
+            var place = StorageKinds.Shared(parsed.Location(lun)!, parsed.GetValue(sectorSize));
             if (!parsed.GetValue(yes))
             {
                 using var controlArea = await place.OpenControlAreaAsync(readOnly: true);
@@ -70,7 +71,7 @@ static class LeaseRepairVerbs
                 return 0;
             }, stop);
         });
-        return command;
+        return command.In(DomainScope.Storage);
     }
 
     static async Task<LeaseRepair> RepairOfAsync(IControlArea domain, string? name) => name is null

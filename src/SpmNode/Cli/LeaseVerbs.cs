@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -107,6 +108,6 @@ static class LeaseVerbs
             await using var pool = StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, lun, url), sectorSize, writes ? wait : null);
             return await act(parsed, pool);
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 }

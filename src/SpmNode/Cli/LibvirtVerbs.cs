@@ -27,7 +27,7 @@ static class LibvirtVerbs
             var suffix = DomainRoute.Current?.Chosen is { Name: not HostDomains.First and var name } ? $"-{name}" : "";
             await LibvirtSetup.RunAsync(DomainDisks.LibvirtPool + suffix, (await node.PublishPathsAsync()).Directory, Console.Out);
         });
-        return command;
+        return command.In(DomainScope.EachShared);
     }
 
     static Command Hook()
@@ -58,7 +58,7 @@ static class LibvirtVerbs
                 throw Refusal.Conflict(invalid.Message);
             }
         });
-        return command;
+        return command.In(DomainScope.None);
     }
 
     static async Task RunHookAsync(ParseResult parsed, string operation, DomainXml domain, CancellationToken stop)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -33,7 +34,7 @@ static class MigrationVerbs
             Output.Print(parsed.GetValue(json), active,
                 string.Join('\n', active.Select(one => ActivationVerbs.Printed(one, parsed.GetValue(print)))));
         });
-        return command;
+        return command.In(DomainScope.Of(disks));
     }
 
     public static Command Migrate() => Verb(
@@ -65,7 +66,7 @@ static class MigrationVerbs
             var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
             Output.Print(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
         });
-        return command;
+        return command.In(DomainScope.NamedForGuest);
     }
 
     /// <summary>

@@ -48,13 +48,16 @@ static class MoveVerb
             (from, to) = (DomainRoute.Current?.NameAt(from) ?? from, DomainRoute.Current?.NameAt(to) ?? to);
             Output.Print(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
         });
-        return command;
+        return command.In(parsed => new DomainScope.OfVolumes([parsed.GetValue(reference)!], Destination: parsed.GetValue(toLun)));
     }
 
     /// <summary>If only one of --url and --to-url is given, the other is the default node.</summary>
     static (string? Url, string? ToUrl, string? Lun, string? ToLun) Ends(ParseResult parsed)
     {
-        var isAsked = parsed.GetValue(url) is not null || parsed.GetValue(toUrl) is not null;
-        return (isAsked ? CommonOptions.UrlOf(parsed, url) : null, isAsked ? CommonOptions.UrlOf(parsed, toUrl) : null, parsed.GetValue(lun), parsed.GetValue(toLun));
+        var destination = DomainRoute.Current?.Destination?.Url;
+        var (here, there) = (CommandTarget.Of(parsed)?.Url ?? parsed.GetValue(url), destination ?? parsed.GetValue(toUrl));
+        var usesNodes = (here ?? there) is not null;
+        return (usesNodes ? CommonOptions.UrlOf(here) : null, usesNodes ? CommonOptions.UrlOf(there) : null,
+            parsed.Location(lun), destination is null ? parsed.GetValue(toLun) : null);
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -21,7 +22,7 @@ static class NodeCommands
         }
         command.SetAction((parsed, stop) => NodeHost.RunAsync(
             NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find, stop));
-        return command;
+        return command.In(DomainScope.None);
     }
 
     public static Command CreateStatus()
@@ -75,7 +76,8 @@ static class NodeCommands
                 .. status.Warnings.Select(w => new[] { "warning", w }),
             ]);
         });
-        return command;
+        return command.In(parsed =>
+            new DomainScope.WholeHost(route => DomainList.PrintStatusAsync(route, parsed.GetValue(on), parsed.GetValue(json))));
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -79,7 +80,7 @@ static class SnapshotVerbs
                     + (live?.Guest is { PauseMilliseconds: { } pause } report
                         ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were "
                             + $"{(report.Frozen == true ? "" : "not ")}frozen" : "")));
-        });
+        }).In(DomainScope.Of(disks, guest));
     }
 
     static Command List() => Verb(new("list", "List the snapshots of a disk, newest first.") { disk }, async (parsed, _) =>
@@ -94,7 +95,7 @@ static class SnapshotVerbs
         {
             one.Name, $"{one.Taken:yyyy-MM-dd HH:mm:ss} UTC", SizeText.Format(one.VirtualSizeBytes), SizeText.Format(one.AllocatedBytes), one.State, one.Volume,
         }));
-    });
+    }).In(DomainScope.Of(disk, onlyReads: true));
 
     static Command Revert()
     {
@@ -117,7 +118,7 @@ static class SnapshotVerbs
             }
             Output.Print(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
                 PlainText.Line($"reverted the disk to '{name}'"));
-        });
+        }).In(DomainScope.Of(disk));
     }
 
     static Command Delete()
@@ -131,7 +132,7 @@ static class SnapshotVerbs
                 ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(
                     parsed, new VolumeChange.DeleteSnapshot(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
             Output.Print(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
-        });
+        }).In(DomainScope.Of(disk));
     }
 
     static Command Verb(Command command, Func<ParseResult, CancellationToken, Task> act)

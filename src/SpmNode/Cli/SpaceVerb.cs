@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -75,7 +76,7 @@ static class SpaceVerb
                 Output.WriteTable(["", ""], Rows(space));
             }
         });
-        return command;
+        return command.In(parsed => (parsed.GetValue(io) ?? parsed.GetValue(watchdog)) is null ? DomainScope.Home : DomainScope.Storage);
     }
 
     static string OnlyOffline(string? domain, SpaceRequest policies) =>

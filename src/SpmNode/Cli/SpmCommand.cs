@@ -27,7 +27,7 @@ public static class SpmCommand
         ["backup"] = BackupDirectoryVerbs.Create,
         ["template"] = TemplateVerbs.Create,
         ["image"] = ImageVerbs.Create,
-        ["metadata"] = () => StorageKinds.Command("metadata"),
+        ["metadata"] = () => StorageKinds.Command("metadata").In(DomainScope.Storage),
         ["lease"] = LeaseVerbs.Create,
         ["journal"] = JournalVerbs.Create,
         ["events"] = EventsVerb.Create,
@@ -39,7 +39,7 @@ public static class SpmCommand
         ["access"] = AccessVerbs.Create,
         ["guest"] = GuestVerbs.Create,
         ["libvirt"] = LibvirtVerbs.Create,
-        ["demo"] = DemoVerb.Create,
+        ["demo"] = () => DemoVerb.Create().In(DomainScope.None),
         ["bench"] = BenchVerbs.Create,
         ["manual"] = ManualVerb.Create,
         ["complete"] = () => Manual.NameCompletion.Create(Create),
@@ -56,7 +56,7 @@ public static class SpmCommand
         {
             if (name == first || !groups.ContainsKey(first))
             {
-                root.Add(DomainRouter.WithDomainOption(groups[name]()));
+                root.Add(groups[name]());
             }
         }
         return root;
@@ -85,9 +85,9 @@ public static class SpmCommand
         {
             return exitCode;
         }
-        var router = new DomainRouter(command =>
-            command.Parsed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop));
-        return await Failures.GuardAsync(() => router.RunAsync(new TypedCommand(parsed, arguments)));
+        Task<int> InvokeAsync(ParseResult routed) =>
+            routed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
+        return await Failures.GuardAsync(() => new DomainRouter(new TypedCommand(parsed, arguments), InvokeAsync).RunAsync());
     }
 
     /// <remarks>

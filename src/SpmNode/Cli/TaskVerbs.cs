@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -73,7 +74,7 @@ static class TaskVerbs
             await using var node = await RunningGuest.AtAsync(CommonOptions.NodeAt(parsed, url), arguments is [] ? null : parsed.GetValue(task));
             return await act(node, parsed, stop);
         });
-        return command;
+        return command.In(parsed => arguments is [] ? DomainScope.All : new DomainScope.OfTask(parsed.GetValue(task)!));
     }
 
     static int Print(ParseResult parsed, IReadOnlyList<TaskReply> tasks)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Imports;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -101,7 +102,7 @@ static class TemplateVerbs
                 VolumeOutput.WarnOfNamesakes(created);
             }
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static async Task RegisterAsync(ParseResult parsed, AddTemplateRequest asked, CancellationToken stop)
@@ -151,6 +152,6 @@ static class TemplateVerbs
             }
             await act(pool, parsed, stop);
         });
-        return command;
+        return command.In(arguments is [] ? _ => DomainScope.All : DomainScope.Of(reference));
     }
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Imports;
 using OvirtSpm.VolumeOps.Images;
 using static OvirtSpm.SpmNode.Imports.StagedImage;
@@ -49,7 +50,7 @@ static class TransferVerbs
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
-        return command;
+        return command.In(parsed => new DomainScope.NewVolume(parsed.GetValue(uuid)));
     }
 
     static Command Export()
@@ -82,7 +83,7 @@ static class TransferVerbs
             }
             using var target = ExportTarget.At(parsed.GetValue(file)!, parsed.GetValue(force));
             var place = !parsed.GetValue(readOnly) ? null
-                : former is null && parsed.GetValue(lun) is { } path ? StorageKinds.Find(path, parsed.GetValue(sectorSize))
+                : former is null && parsed.Location(lun) is { } path ? StorageKinds.Find(path, parsed.GetValue(sectorSize))
                 : throw Refusal.Invalid("--read-only needs --domain, and cannot be combined with --since.");
             await using (var pool = place is null ? Open(parsed) : null)
             {
@@ -100,7 +101,7 @@ static class TransferVerbs
                     + $"-u -b FULL.qcow2 -F qcow2 {reply.File}");
             return 0;
         });
-        return command;
+        return command.In(parsed => parsed.GetValue(readOnly) ? DomainScope.Storage : DomainScope.Of(reference)(parsed));
     }
 
     static Command Measure()
@@ -135,7 +136,7 @@ static class TransferVerbs
                 ["raw volume", SizeText.Format(reply.RawBytes)],
             ]);
         });
-        return command;
+        return command.In(DomainScope.Of(reference, onlyReads: true));
     }
 
     static async Task<MeasureReply> VolumeAsync(ParseResult parsed, string volume, CancellationToken stop)

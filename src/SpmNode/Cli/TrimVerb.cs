@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -20,7 +21,7 @@ static class TrimVerb
             }
             Output.Print(asJson, all, $"trimmed {SizeText.Format(all.Bytes)}");
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static async Task<TrimReply> TrimAsync(NodeClient node, IProgress<double> progress, CancellationToken stop)

@@ -32,7 +32,7 @@ static class VolumeVerbs
     {
         CreateVolume(),
         Verb("list", "List the volumes of a domain.", [], writes: false, async (pool, parsed) =>
-            VolumeOutput.Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))),
+            VolumeOutput.Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))).In(DomainScope.All),
         Info(),
         Extend(),
         Verb("delete", "Delete a volume that no host uses.", [reference], writes: true, Request, async (pool, parsed, id) =>
@@ -41,7 +41,7 @@ static class VolumeVerbs
             var snapshots = parsed.GetValue(json) ? [] : await SnapshotVerbs.BelowAsync(pool, parsed.GetValue(reference)!);
             var asked = new DeleteVolumeRequest(parsed.GetValue(reference)!, id, zero, discards, parsed.GetValue(withSnapshots));
             var deleted = await WithRetryHint(id, () => TerminalProgress.RunAsync(
-                "emptying", parsed.GetValue(json) || parsed.GetValue(lun) is not null || !(zero || discards),
+                "emptying", parsed.GetValue(json) || parsed.Location(lun) is not null || !(zero || discards),
                 progress => pool.AskAsync(asked, progress)));
             Print(parsed, deleted, $"deleted {Typed(parsed, deleted.Volume)}, {SizeText.Format(deleted.FreedBytes)} freed");
             await SnapshotVerbs.ReportKeptAsync(pool, snapshots, asked.WithSnapshots);
@@ -49,7 +49,7 @@ static class VolumeVerbs
             {
                 await Console.Error.WriteLineAsync($"spm: {device} does not support discard: the space is free in the pool, but the storage still keeps it allocated");
             }
-        }, request, wipe, discard, withSnapshots),
+        }, request, wipe, discard, withSnapshots).In(DomainScope.Of(reference)),
         ActivationVerbs.Activate(),
         ActivationVerbs.Check(),
         ActivationVerbs.HandOver(),
@@ -102,7 +102,7 @@ static class VolumeVerbs
             var volume = await (change.IsMerge ? MergeVerbs.RunAsync(pool, parsed, change, parsed.GetValue(json), stop) : pool.AskAsync(change));
             Print(parsed, volume, describe(volume));
             VolumeOutput.WarnOfNamesakes(volume);
-        }, [generation, .. options]);
+        }, [generation, .. options]).In(DomainScope.Of(reference));
 
     static Command Info()
     {
@@ -119,7 +119,7 @@ static class VolumeVerbs
                     return;
                 }
                 VolumeOutput.PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
-            }, print);
+            }, print).In(parsed => new DomainScope.OfVolumes([parsed.GetValue(reference)!], OnlyReads: parsed.GetValue(print) is null));
     }
 
     static Command Resize() => Verb(
@@ -130,7 +130,7 @@ static class VolumeVerbs
             var changed = await RunningGuest.TryChangeAsync((pool as NodeClient)?.Address, new GuestWork.Resize(bytes, parsed.GetValue(generation)) { Disks = [volume] }, parsed.GetValue(json), stop)
                 ?? await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
             Print(parsed, changed, $"the virtual size of {DisplayName(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
-        }, generation);
+        }, generation).In(DomainScope.Of(reference));
 
     /// <summary>Resolves an increment to an absolute size. Requests carry absolute sizes so that they can safely be repeated.</summary>
     static async Task<(string Volume, long Bytes)> ResolveSizeAsync(
@@ -171,7 +171,7 @@ static class VolumeVerbs
                 var volume = await pool.AskAsync(change with { Volume = parsed.GetValue(reference)! });
                 Print(parsed, volume, volume.Resets == true ? $"{DisplayName(volume)} is reset on each activation"
                     : $"{DisplayName(volume)} is {volume.Legality}, generation {volume.Generation}");
-            }, description, legality, next, reset, generation);
+            }, description, legality, next, reset, generation).In(DomainScope.Of(reference));
     }
 
     const int MaxCount = 1000;
@@ -223,11 +223,15 @@ static class VolumeVerbs
                 throw Refusal.Invalid($"two names were given, '{given}' and '{other}'. A volume has only one.");
             }
             var (below, source) = (parsed.GetValue(parent), parsed.GetValue(from));
+            if (DomainRoute.Current?.OriginVolume is { } elsewhere)
+            {
+                (below, source) = below is null ? (below, elsewhere) : (elsewhere, source);
+            }
             var (file, shape) = (parsed.GetValue(adopt), parsed.GetValue(format)!);
             if (file is not null)
             {
                 SourceFile.CheckOptions(file, shape, isDeclared: parsed.GetResult(format) is { Implicit: false },
-                    changesContent: (below ?? source) is not null || parsed.GetValue(whole), parsed.GetValue(lun));
+                    changesContent: (below ?? source) is not null || parsed.GetValue(whole), parsed.Location(lun));
             }
             if (parsed.GetValue(size) is null && below is null && source is null && file is null)
             {
@@ -275,7 +279,13 @@ static class VolumeVerbs
                 asJson, created, PlainText.Line($"volume {created.Volume}{(created.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{created.Format}, {SizeText.Format(created.VirtualSizeBytes)}, {SizeText.Format(created.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(created);
-        }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request);
+        }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request).In(parsed =>
+            new DomainScope.NewVolume(parsed.GetValue(uuid), Parent: parsed.GetValue(parent), Source: parsed.GetValue(from))
+            {
+                UniqueAlias = parsed.GetValue(unique) ? parsed.GetValue(alias) ?? parsed.GetValue(name) : null,
+                IsRepeated = parsed.GetValue(request) is not null, IsOneOfMany = parsed.GetValue(count) is not null,
+                IsForHome = parsed.GetValue(adopt) is not null || parsed.GetValue(format) == "tree",
+            });
     }
 
     static CreateVolumeRequest Numbered(CreateVolumeRequest request, string? name, int? number) => name is null || number is null ? request : request with { Alias = $"{name}{number}" };
@@ -302,7 +312,7 @@ static class VolumeVerbs
                 () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
             Print(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
                 + $"{SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows on demand" : "")}");
-        }, request);
+        }, request).In(DomainScope.Of(reference));
     }
 
     /// <returns>An option that accepts <c>cow</c>, its synonym <c>qcow2</c>, and <c>raw</c>.</returns>

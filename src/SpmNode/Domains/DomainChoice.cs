@@ -1,14 +1,13 @@
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Chooses a command's domain: the one that has the named volume, guest or task, or the best one for a new volume.</summary>
-sealed class DomainChoice(TypedCommand command, DomainRoute route)
+sealed class DomainChoice(DomainRoute route)
 {
-    bool OnlyReads => command.Name is "volume info" or "volume check" or "volume measure" or "snapshot list" && !command.Has("--print");
-
-    public async Task<(TypedCommand Command, DomainRoute Route)> ChooseAsync() =>
-        command.Name is "volume create" or "volume import" ? await PlaceAsync()
-        : command.Name is "volume restore" && route.Chosen is null ? (command, route with { Chosen = route.All[0], IsProvisional = true })
-        : (command, route with { Chosen = route.Chosen ?? await FindAsync() ?? route.All[0] });
+    /// <param name="on">The host whose guests are searched; null for this one.</param>
+    public async Task<DomainRoute> ChooseAsync(DomainScope scope, string? on = null) =>
+        scope is DomainScope.NewVolume volume ? await PlaceAsync(volume)
+        : route.Chosen is not null ? route
+        : route with { Chosen = await FindAsync(scope, on) ?? route.All[0], IsProvisional = scope == DomainScope.Deferred };
 
     static string Names<T>(IEnumerable<Answer<DomainNode, T>> answers) =>
         string.Join(" and ", answers.Select(one => $"'{one.Domain.Name}'"));
@@ -25,44 +24,43 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
         }
     }
 
-    async Task<DomainNode?> FindAsync()
+    async Task<DomainNode?> FindAsync(DomainScope scope, string? on)
     {
-        if (command.Arguments("volume", "disk", "template") is [_, ..] volumes)
+        if (scope is DomainScope.OfVolumes(var volumes, var onlyReads, _))
         {
-            var found = await Task.WhenAll(volumes.Select(volume => VolumeAsync(volume, acceptsReplicas: OnlyReads)));
+            var found = await Task.WhenAll(volumes.Select(volume => VolumeAsync(volume, acceptsReplicas: onlyReads, onlyReads)));
             var domains = found.SelectMany(matches => matches.Take(1)).DistinctBy(match => match.Domain).ToList();
             return domains.Count < 2 ? domains.FirstOrDefault()?.Domain
                 : throw Refusal.Invalid($"the disks are in the domains {Names(domains)}. Run the command once for each domain.");
         }
-        if ((command.Value("--guest") ?? (command.Name == "guest forget" ? command.Arguments("name")[0] : null)) is { } guest)
+        if (scope is DomainScope.OfGuest(var guest))
         {
             var answers = await DomainQuery.AskAsync(route.All, async node =>
-                (await (await node.OnAsync(command.Value("--on"))).GuestsAsync()).FirstOrDefault(one => one.Name == guest));
+                (await (await node.OnAsync(on)).GuestsAsync()).FirstOrDefault(one => one.Name == guest));
             RefuseSilent(answers, $"guest '{guest}'");
             var watching = answers.Where(answer => answer.Value is not null).ToList();
             return watching.Count < 2 ? watching.FirstOrDefault()?.Domain : throw Refusal.Invalid(
                 $"guest '{guest}' has disks in the domains {Names(watching)}. Run the command once for each, with --domain.");
         }
-        if (command.Arguments("task") is [var task])
+        if (scope is DomainScope.OfTask(var task))
         {
             var answers = await DomainQuery.AskAsync(route.All, async node =>
                 await (await Cli.RunningGuest.AtAsync(node, task)).TaskAsync(task));
             return answers.FirstOrDefault(answer => answer.Value is not null)?.Domain;
         }
-        // Do not guess: if the wrong domain's node watched the guest, its disks would not be extended in time.
-        return command.Name is "guest watch" or "guest migrate" or "guest migrate-settle"
+        return scope == DomainScope.NamedForGuest
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
     }
 
     /// <param name="acceptsReplicas">Whether to accept a template that exists in several domains under one UUID.</param>
-    async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas)
+    async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas, bool onlyReads = false)
     {
         var answers = await DomainQuery.AskAsync(route.All, node => node.AskAsync(new GetVolumeRequest(reference)));
         // As within a domain, an alias wins over a UUID prefix. The unfinished copy of a move is not the volume.
         var matches = answers.Where(answer => answer.Value is not null)
             .GroupBy(answer => (answer.Value!.State != "arriving", answer.Value.Alias == reference.Trim())).MaxBy(rank => rank.Key)
             ?.ToList() ?? [];
-        if (matches is [] || !OnlyReads && !Guid.TryParse(reference, out _))
+        if (matches is [] || !onlyReads && !Guid.TryParse(reference, out _))
         {
             RefuseSilent(answers, $"'{reference}'");
         }
@@ -71,36 +69,34 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
             $"'{reference}' exists in the domains {Names(matches)}. Nothing was changed. Specify one of them with --domain.");
     }
 
-    async Task<(TypedCommand, DomainRoute)> PlaceAsync()
+    async Task<DomainRoute> PlaceAsync(DomainScope.NewVolume asked)
     {
-        if (route.Chosen is null && command.Has("--request"))
+        if (route.Chosen is null && asked.IsRepeated)
         {
             throw Refusal.Invalid("a repeated request must go to the same domain as the first one. Specify it with --domain.");
         }
-        var chosen = route.Chosen ?? await ExistingAsync();
-        var option = command.Has("--parent") ? "--parent" : "--from";
-        if (command.Name != "volume create" || command.Value(option) is not { } reference)
+        var chosen = route.Chosen ?? await ExistingAsync(asked);
+        if ((asked.Parent ?? asked.Source) is not { } reference)
         {
-            var isForHome = command.Has("--adopt") || command.Value("--format") == "tree";
-            return (command, route with { Chosen = chosen ?? (isForHome ? route.All[0] : await Placement.ChooseAsync(route.All, [])) });
+            return route with { Chosen = chosen ?? (asked.IsForHome ? route.All[0] : await Placement.ChooseAsync(route.All, [])) };
         }
         if (chosen is not null && await HasAsync(chosen, reference)
             || await VolumeAsync(reference, acceptsReplicas: true) is not [{ Value: { } volume, Domain: var origin }, ..] matches)
         {
-            return (command, route with { Chosen = chosen ?? route.All[0] });
+            return route with { Chosen = chosen ?? route.All[0] };
         }
         var holders = matches.ConvertAll(match => match.Domain);
-        var canCross = option == "--from" || volume.Role == "template";
+        var canCross = asked.Parent is null || volume.Role == "template";
         chosen ??= canCross ? await Placement.ChooseAsync(route.All, holders) : origin;
         if (holders.Contains(chosen))
         {
-            return (command, route with { Chosen = chosen });
+            return route with { Chosen = chosen };
         }
-        if (option == "--from" && command.Has("--count"))
+        if (asked is { Parent: null, IsOneOfMany: true })
         {
             throw Refusal.Unsupported("--count cannot copy from another domain. Copy the volume once, and use --count with that copy.");
         }
-        return canCross ? (command.With(option, volume.Volume), route with { Chosen = chosen, Origin = origin }) : throw Refusal.Conflict(
+        return canCross ? route with { Chosen = chosen, Origin = origin, OriginVolume = volume.Volume } : throw Refusal.Conflict(
             $"'{reference}' is in domain '{origin.Name}', and only a template can be a parent in another one. Copy it with --from.");
     }
 
@@ -109,10 +105,9 @@ sealed class DomainChoice(TypedCommand command, DomainRoute route)
         && (IsSilent(answer.Failure) || answer.Value is { State: not "arriving" });
 
     /// <summary>The domain that already has the UUID, or the unique alias, and so has to answer the request.</summary>
-    async Task<DomainNode?> ExistingAsync()
+    async Task<DomainNode?> ExistingAsync(DomainScope.NewVolume asked)
     {
-        var alias = command.Has("--unique") ? command.Value("--alias") ?? command.Arguments("name").SingleOrDefault() : null;
-        foreach (var name in new[] { command.Value("--uuid"), alias }.OfType<string>())
+        foreach (var name in new[] { asked.Uuid, asked.UniqueAlias }.OfType<string>())
         {
             if (await VolumeAsync(name, acceptsReplicas: true) is [var first, ..])
             {

@@ -24,7 +24,7 @@ static class DomainList
             }
             return ReportUnavailable(rows);
         });
-        return command;
+        return command.In(DomainScope.None);
     }
 
     /// <summary>All domains of the host that a command names, even if it has only one.</summary>

@@ -24,6 +24,12 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All)
     /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it differs from <see cref="Chosen"/>.</summary>
     public DomainNode? Origin { get; init; }
 
+    /// <summary>The UUID of the volume in <see cref="Origin"/>.</summary>
+    public string? OriginVolume { get; init; }
+
+    /// <summary>The domain that <c>--to-domain</c> names.</summary>
+    public DomainNode? Destination { get; init; }
+
     public static DomainRoute Of(HostDomains host) => new([.. host.All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);
 
     /// <returns>Null if there is no gateway at the address.</returns>

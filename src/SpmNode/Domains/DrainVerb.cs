@@ -22,7 +22,7 @@ sealed class DrainVerb(DomainNode source, long bytesPerSecond, bool asJson, Canc
             var targets = (parsed.GetValue(to) is [_, ..] named ? named.Select(route.Get) : route.All).Except([source]).ToList();
             return await new DrainVerb(source, RunningGuest.SpeedOf(parsed, speed), parsed.GetValue(json), stop).RunAsync(targets);
         });
-        return command;
+        return command.In(DomainScope.None);
     }
 
     static async Task<T> AskAsync<T>(DomainNode domain, IPoolRequest<T> request)

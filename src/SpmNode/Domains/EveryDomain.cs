@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -7,26 +8,20 @@ namespace OvirtSpm.SpmNode.Domains;
 static class EveryDomain
 {
     /// <returns>The exit code; null if the command is for one domain.</returns>
-    public static async Task<int?> TryRunAsync(TypedCommand command, DomainRoute route, Func<TypedCommand, Task<int>> invoke)
+    public static async Task<int?> TryRunAsync(TypedCommand command, DomainScope scope, DomainRoute route, Func<ParseResult, Task<int>> invoke)
     {
         async Task<Result> RunAsync(DomainNode domain)
         {
             var output = CollectedOutput.Current = new();
             DomainRoute.Current = route with { Chosen = domain };
-            return new(await invoke(command.At(domain)), output);
+            return new(await invoke(command.At(domain.Url)), output);
         }
 
-        return command.Name switch
+        return scope switch
         {
-            "status" => await DomainList.PrintStatusAsync(route, command.Value("--on"), command.Has("--json")),
-            "volume list" or "disk list" or "template list" or "host list" or "guest list" or "task list" or "events"
-                when !command.Has("--follow") => Print(command, await DomainQuery.AskAsync(route.All, (domain, _) => RunAsync(domain))),
-            // The checks have their own timeouts.
-            "doctor" when !command.Has("--config") =>
-                Print(command, await DomainQuery.AskAsync(route.All, (domain, _) => RunAsync(domain), Timeout.InfiniteTimeSpan)),
-            "host maintenance" or "host prefer" or "host confirm-dead" or "host forget" or "host rekey" or "libvirt setup" =>
-                Print(command, await InTurnAsync(route, RunAsync)),
-            "volume backup" when command.Has("--all") => Print(command, await InTurnAsync(route, RunAsync, includesLocal: true)),
+            DomainScope.WholeHost host => await host.RunAsync(route),
+            DomainScope.Concurrent all => Print(command, await DomainQuery.AskAsync(route.All, (one, _) => RunAsync(one), all.Timeout)),
+            DomainScope.Sequential each => Print(command, await InTurnAsync(route, RunAsync, each.IncludesLocal)),
             _ => null,
         };
     }
@@ -35,7 +30,7 @@ static class EveryDomain
     /// Runs the command for each responding shared domain, and optionally the local ones, sequentially because it may prompt.
     /// </summary>
     static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(
-        DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal = false)
+        DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal)
     {
         List<Answer<DomainNode, Result>> results = [];
         foreach (var (domain, found, failure) in await Placement.SurveyAsync(route.All))
@@ -86,18 +81,22 @@ static class EveryDomain
     /// </summary>
     static void PrintJson(List<(string Name, object Reply)> replies)
     {
-        static string Named(string domain, object item) =>
-            $"{{\"domainName\":\"{domain}\",{JsonSerializer.Serialize(item, WireJson.Options)[1..]}";
+        static JsonObject Fields(object item) => JsonSerializer.SerializeToNode(item, WireJson.Options)!.AsObject();
+        static JsonObject Named(string domain, JsonObject item)
+        {
+            item.Insert(0, "domainName", domain);
+            return item;
+        }
 
-        var items = replies.SelectMany(one => (one.Reply as IEnumerable<object> ?? [one.Reply]).Select(item => Named(one.Name, item)));
-        var all = $"[{string.Join(',', items)}]";
+        JsonNode all = new JsonArray(
+            [.. replies.SelectMany(one => (one.Reply as IEnumerable<object> ?? [one.Reply]).Select(it => Named(one.Name, Fields(it))))]);
         if (replies is [(_, not IEnumerable<object> and var first), ..])
         {
-            var reply = JsonSerializer.SerializeToNode(first, WireJson.Options)!;
-            reply["domains"] = JsonNode.Parse(all);
-            all = reply.ToJsonString(WireJson.Options);
+            var reply = Fields(first);
+            reply["domains"] = all;
+            all = reply;
         }
-        Console.Out.WriteLine(all);
+        Console.Out.WriteLine(all.ToJsonString(WireJson.Options));
     }
 
     sealed record Result(int ExitCode, CollectedOutput Output);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.GuestImports;
 
@@ -30,7 +31,7 @@ static class GuestImportVerb
                 .DefaultIfEmpty($"domain '{domain.Name}' has no local disks to import");
             Output.Print(asJson, new { Guest = domain.Name, Disks = disks }, string.Join('\n', lines.Select(line => PlainText.Line(line))));
         });
-        return command;
+        return command.In(DomainScope.Home);
     }
 
     static FileStream Lock(DomainXml domain)

@@ -39,6 +39,6 @@ static class AttachVerb
                 : string.Join('\n', ["The domain is attached.", .. steps, plan.Next is { } next ? $"On every other host: {next}" : ""])
                     .TrimEnd());
         });
-        return command;
+        return command.In(DomainScope.None);
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Node.Setup;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
 
@@ -45,7 +46,7 @@ static class InitVerbs
             Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
                 WatchdogTimeoutSeconds = parsed.GetResult(watchdogTimeout) is { Implicit: false } ? parsed.GetValue(watchdogTimeout) : null,
                 IsQuickTakeover = parsed.GetValue(takeover) == "quick" })));
-        return command;
+        return command.In(DomainScope.None);
     }
 
     public static Command Join()
@@ -54,7 +55,7 @@ static class InitVerbs
         var command = new Command("join", "Add this machine to a pool as a host. Shows the plan and prompts for confirmation.")
             { lun, name, address, watchdog, config, sectorSize, yes, json };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.NextAsync(Choice(parsed, parsed.GetValue(lun)))));
-        return command;
+        return command.In(DomainScope.None);
     }
 
     static SetupChoice Choice(ParseResult parsed, string? lun) => new(

@@ -25,12 +25,12 @@ static class HostSetupVerb
             + "with --yes, write them.") { lun, root, sectorSize, yes, undo, json };
         command.SetAction(async parsed =>
         {
-            foreach (var given in parsed.GetValue(lun)!)
+            foreach (var given in parsed.Locations(lun))
             {
                 DomainAddress.RefuseDirectory(given, "has no LUN that lvm2 could open: there is nothing to set up on this host");
             }
             var folder = new LvmFolder(parsed.GetValue(root)!);
-            var (luns, back) = (Array.ConvertAll(parsed.GetValue(lun)!, LunAccess.PathOf), parsed.GetValue(undo));
+            var (luns, back) = (Array.ConvertAll(parsed.Locations(lun), LunAccess.PathOf), parsed.GetValue(undo));
             if (luns.Length == 0 != back)
             {
                 throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --lun."

@@ -74,16 +74,16 @@ static class MetadataVerbs
             + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, lossy, wait, sectorSize };
         command.SetAction(async (parsed, stop) =>
         {
-            DomainAddress.RefuseDirectory(parsed.GetValue(lun)!, NoGroup);
+            DomainAddress.RefuseDirectory(parsed.Location(lun)!, NoGroup);
             var dump = ArchiveFiles.Read(parsed.GetValue(from)!);
             var kept = dump.Group;
             if (!parsed.GetValue(yes))
             {
                 throw Refusal.Conflict(
-                    $"{parsed.GetValue(lun)}: the metadata of seqno {kept.Seqno} with {kept.LogicalVolumes.Length} volumes would be "
+                    $"{parsed.Location(lun)}: the metadata of seqno {kept.Seqno} with {kept.LogicalVolumes.Length} volumes would be "
                     + "restored, and every later change would be lost. Use --yes to proceed.");
             }
-            using var device = LunAccess.OpenLun(parsed.GetValue(lun)!, readOnly: false, parsed.GetValue(sectorSize));
+            using var device = LunAccess.OpenLun(parsed.Location(lun)!, readOnly: false, parsed.GetValue(sectorSize));
             await RepairCommand.RestoreLabelAsync(device, dump, saveIn: Path.GetDirectoryName(Path.GetFullPath(dump.Name))!);
             var group = await OfflineRestore.RunAsync(
                 device, CommandPorts.Offline(), kept, parsed.GetValue(lossy), parsed.GetValue(wait), stop);
@@ -104,7 +104,7 @@ static class MetadataVerbs
         var devices = new List<ILun>();
         try
         {
-            foreach (var path in parsed.GetValue(luns)!)
+            foreach (var path in parsed.Locations(luns))
             {
                 DomainAddress.RefuseDirectory(path, NoGroup);
                 devices.Add(LunAccess.OpenLun(path, readOnly: true, parsed.GetValue(sectorSize)));

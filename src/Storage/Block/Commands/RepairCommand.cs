@@ -32,7 +32,7 @@ static class RepairCommand
         };
         command.SetAction(async (parsed, stop) =>
         {
-            var (path, writes, others) = (parsed.GetValue(lun)!, parsed.GetValue(yes), parsed.GetValue(device) ?? []);
+            var (path, writes, others) = (parsed.Location(lun)!, parsed.GetValue(yes), parsed.GetValue(device) ?? []);
             DomainAddress.RefuseDirectory(path, "has no label or volume group. For its leases, use 'spm lease repair'");
             var archives = ReadArchives(parsed.GetValue(archive) ?? []);
             List<ILun> opened = [];
