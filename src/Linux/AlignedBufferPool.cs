@@ -67,7 +67,10 @@ public sealed class AlignedBufferPool(long idleBytesMax = 64L << 20) : MemoryPoo
         }
     }
 
-    protected override void Dispose(bool disposing)
+    protected override void Dispose(bool disposing) => Trim();
+
+    /// <summary>Frees the idle buffers.</summary>
+    public void Trim()
     {
         lock (guard)
         {

@@ -107,7 +107,7 @@ static class NodeHost
         BackgroundLoop[] loops =
         [
             .. domain.Background,
-            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", StartupMemory.ReleaseAsync),
+            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", IdleMemory.ReleaseAsync),
         ];
         using var lifetime = new NodeLifetime(
             () =>
