@@ -18,7 +18,7 @@ public sealed class DiskOptionsTests
 
     [Fact]
     public void A_raw_volume_on_a_device_is_opened_as_raw() => Assert.Equal(
-        [$"driver=raw,node-name=disk-{Node},read-only=on,file.driver=host_device,file.node-name=spm-{Node},file.filename=/dev/g/v,file.cache.direct=on"],
+        [$"driver=raw,node-name=disk-{Node},read-only=on,file.driver=host_device,file.node-name=spm-{Node},file.filename=/dev/g/v,file.cache.direct=on,file.aio=native"],
         QemuDisk.BlockDevices([new(Leaf, "/dev/g/v", IsDevice: true, IsRaw: true, ReadOnly: true)]));
 
     /// Two disks of one guest may be made of the same template, and QEMU takes each name once.
@@ -58,5 +58,18 @@ public sealed class DiskOptionsTests
         var disk = XElement.Parse(LibvirtDisk.Xml([new(Leaf, "/dev/g/v", IsDevice: true, IsRaw: false, ReadOnly: true)]));
         Assert.Equal(("block", "/dev/g/v", "none"), (disk.Attribute("type")!.Value, disk.Element("source")!.Attribute("dev")!.Value, disk.Element("driver")!.Attribute("cache")!.Value));
         Assert.NotNull(disk.Element("readonly"));
+    }
+
+    [Fact]
+    public void A_large_disk_gets_an_L2_cache_and_only_a_device_gets_native_AIO()
+    {
+        var device = new DiskLayer(Leaf, "/dev/g/v", IsDevice: true, IsRaw: false, ReadOnly: false) { CapacityBytes = 1L << 40 };
+        var rawFile = device with { IsDevice = false, IsFile = true, IsRaw = true };
+
+        Assert.Matches($"l2-cache-size={258 << 20},.*file.aio=native", QemuDisk.Arguments([device]));
+        Assert.Matches($"native.*l2-cache-size.:{258 << 20}", QemuDisk.Node(device, "n", null).ToJsonString());
+        var driver = LibvirtDisk.Element([device]).Element("driver")!;
+        Assert.Equal(("native", $"{258 << 20}"), ((string?)driver.Attribute("io"), driver.Element("metadata_cache")!.Value));
+        Assert.DoesNotMatch("native|l2-cache|metadata_cache", QemuDisk.Arguments([rawFile]) + LibvirtDisk.Xml([rawFile]));
     }
 }

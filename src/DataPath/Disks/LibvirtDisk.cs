@@ -33,20 +33,26 @@ static class LibvirtDisk
             new XElement(
                 "driver", new XAttribute("name", "qemu"), new XAttribute("type", FormatOf(disk[0])),
                 disk[0].IsSocket ? null : new XAttribute("cache", "none"),
+                disk[0].UsesNativeAio ? new XAttribute("io", "native") : null,
                 disk[0].ReadOnly ? null : new XAttribute("discard", "unmap"),
-                new XAttribute("error_policy", "stop"), new XAttribute("rerror_policy", "stop")),
+                new XAttribute("error_policy", "stop"), new XAttribute("rerror_policy", "stop"), CacheOf(disk[0])),
             SourceOf(disk[0]), Below(disk, 1), new XElement("target", new XAttribute("dev", "vda"), new XAttribute("bus", "virtio")),
             disk[0].ReadOnly ? new XElement("readonly") : null);
 
     /// <summary>One volume as the target of a snapshot or a copy.</summary>
     public static XElement Target(DiskLayer layer) =>
-        new("disk", new XAttribute("type", TypeOf(layer)), new XElement("driver", new XAttribute("type", FormatOf(layer))), SourceOf(layer));
+        new("disk", new XAttribute("type", TypeOf(layer)),
+            new XElement("driver", new XAttribute("type", FormatOf(layer)), CacheOf(layer)), SourceOf(layer));
 
     static XElement Below(IReadOnlyList<DiskLayer> disk, int depth) => depth == disk.Count
         ? new XElement("backingStore")
         : new XElement(
-            "backingStore", new XAttribute("type", TypeOf(disk[depth])), new XElement("format", new XAttribute("type", FormatOf(disk[depth]))),
+            "backingStore", new XAttribute("type", TypeOf(disk[depth])),
+            new XElement("format", new XAttribute("type", FormatOf(disk[depth])), CacheOf(disk[depth])),
             SourceOf(disk[depth]), Below(disk, depth + 1));
+
+    static XElement? CacheOf(DiskLayer layer) => layer.L2CacheBytes is { } bytes
+        ? new XElement("metadata_cache", new XElement("max_size", new XAttribute("unit", "bytes"), bytes)) : null;
 
     static XElement SourceOf(DiskLayer layer) => layer.IsFile ? new XElement("source", new XAttribute("file", layer.Path)) : layer.IsDevice
         ? new XElement("source", new XAttribute("dev", layer.Path))

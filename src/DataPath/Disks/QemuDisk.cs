@@ -45,6 +45,14 @@ static partial class QemuDisk
         {
             file["locking"] = "on";
         }
+        if (layer.UsesNativeAio)
+        {
+            file["aio"] = "native";
+        }
+        if (layer.L2CacheBytes is { } cache)
+        {
+            node["l2-cache-size"] = cache;
+        }
         if (!layer.IsRaw)
         {
             node["backing"] = backing;
@@ -66,6 +74,10 @@ static partial class QemuDisk
             yield return new("discard", "unmap");
             yield return new("file.discard", "unmap");
         }
+        if (layer.L2CacheBytes is { } cache)
+        {
+            yield return new("l2-cache-size", $"{cache}");
+        }
         yield return new("file.driver", layer.IsFile ? "file" : layer.IsDevice ? "host_device" : "nbd");
         if (depth == 0)
         {
@@ -75,6 +87,10 @@ static partial class QemuDisk
         {
             yield return new("file.filename", layer.Path);
             yield return new("file.cache.direct", "on");
+            if (layer.UsesNativeAio)
+            {
+                yield return new("file.aio", "native");
+            }
             if (layer.IsFile)
             {
                 // F2: every writer locks the volume file.

@@ -48,7 +48,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
 
     /// <summary>A volume as this node serves it over NBD.</summary>
     public DiskLayer SocketOf(VolumeInfo volume) => new(
-        volume.Uuid, Path.Combine(sockets, $"{volume.Uuid}.sock"), IsDevice: false, volume.Slot?.Format == VolumeFormat.Raw, false);
+        volume.Uuid, Path.Combine(sockets, $"{volume.Uuid}.sock"), IsDevice: false, volume.Slot?.Format == VolumeFormat.Raw, false)
+        { CapacityBytes = volume.Slot?.CapacityBytes ?? 0 };
 
     /// <summary>Whether the element uses the disk's permanent path, rather than what <c>spm volume activate</c> prints.</summary>
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");

@@ -178,8 +178,12 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         foreach (var option in fresh.Element("driver")!.Attributes().Where(option =>
             option.Name == "type" || !keepsOptions && !IsLiveDrive(old)))
         {
-            driver.SetAttributeValue(option.Name, option.Value);
+            driver.SetAttributeValue(option.Name, option.Name == "io" ? old.Driver("io") ?? option.Value : option.Value);
         }
+        // libvirt refuses a metadata cache for a raw image.
+        var cache = keepsOptions || IsLiveDrive(old) ? null : fresh.Element("driver")!.Element("metadata_cache");
+        driver.Elements("metadata_cache").Where(_ => cache is not null || (string?)driver.Attribute("type") != "qcow2").Remove();
+        driver.Add(cache);
         return element;
     }
 

@@ -51,7 +51,7 @@ internal sealed class LabMachine
                 -qmp unix:{Qmp},server=on,wait=off -qmp pipe:{Ours} \
                 -kernel {LabKernel.InHost}/{LabKernel.ImageName} -initrd machine.initramfs \
                 -append 'console=ttyS0 quiet panic=-1 lab.writes={mebibytes}' \
-                -blockdev {device} -blockdev driver=qcow2,node-name=disk,file={device["node-name"]} \
+                -blockdev {device.With("aio", "native")} -blockdev driver=qcow2,node-name=disk,file={device["node-name"]} \
                 -device virtio-scsi-pci -device scsi-hd,drive=disk,id=disk0,werror=stop,rerror=stop) </dev/null >machine.log 2>&1 &
             echo $! >/run/machine.pid
             """);

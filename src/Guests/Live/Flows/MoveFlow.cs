@@ -56,7 +56,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         [
             new(disk.Top.Uuid, target.Path!, target.IsDevice, isRaw, ReadOnly: false) { IsFile = target.IsFile },
             .. disk.Volumes.Skip(1).Zip(target.Below ?? [], (volume, at) =>
-                new DiskLayer(volume.Uuid, at.Path, at.IsDevice, volume.Slot!.Format == VolumeFormat.Raw, true) { IsFile = at.IsFile }),
+                new DiskLayer(volume.Uuid, at.Path, at.IsDevice, volume.Slot!.Format == VolumeFormat.Raw, true)
+                    { IsFile = at.IsFile, CapacityBytes = volume.Slot.CapacityBytes }),
         ];
         await (await guest.ControlAsync()).MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
     }

@@ -47,7 +47,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     {
         var isMapped = activator.Exporter.Mapped is { MapsNew: true } && volume.Slot?.IsFlat() != true;
         var path = isMapped ? "" : activator.Exporter.SocketOf(volume.Uuid);
-        return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false);
+        return new(volume.Uuid, path, isMapped, volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false)
+            { CapacityBytes = volume.Slot?.CapacityBytes ?? 0 };
     }
 
     public Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route) =>

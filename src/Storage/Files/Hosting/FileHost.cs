@@ -72,7 +72,8 @@ sealed class FileHost(
         Describe(await activator.ActivateAsync(reference, readOnly, exclusive), readOnly);
 
     public DiskLayer Layer(ActiveFile there, bool readOnly) =>
-        new(there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, readOnly) { IsFile = true };
+        new(there.Volume, activator.PathOf(there.File), IsDevice: false, there.File.Info.Slot!.Format == VolumeFormat.Raw, readOnly)
+            { IsFile = true, CapacityBytes = there.File.Info.Slot.CapacityBytes };
 
     /// <param name="readOnly">Whether the guest opens the top layer read-only.</param>
     public ActivateVolumeReply Describe(IReadOnlyList<ActiveFile> chain, bool readOnly)

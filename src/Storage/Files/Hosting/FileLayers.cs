@@ -35,7 +35,7 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
     public DiskLayer Present(VolumeInfo volume) => new(
         volume.Uuid, activator.Find(volume.Uuid) is { } there ? activator.PathOf(there.File) : "", IsDevice: false,
         volume.Slot?.Format == VolumeFormat.Raw, ReadOnly: false)
-    { IsFile = true };
+    { IsFile = true, CapacityBytes = volume.Slot?.CapacityBytes ?? 0 };
 
     public Task<ActivateVolumeReply> AttachAsync(Guid volume, bool readOnly, bool incoming, DataRoute route) =>
         incoming ? StandByAsync($"{volume}") : host.ActivateAsync($"{volume}", readOnly, exclusive: false);
