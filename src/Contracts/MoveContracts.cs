@@ -45,7 +45,8 @@ public sealed record DepartureReply(
     Guid? Template = null);
 
 /// <param name="Slot">The volume's metadata, in the on-disk format of a slot.</param>
-public sealed record DepartingVolumeReply(Guid Volume, long AllocatedBytes, byte[] Slot);
+/// <param name="Data">The ranges of a sparse raw file that are not holes, in ascending order; null if they are unknown.</param>
+public sealed record DepartingVolumeReply(Guid Volume, long AllocatedBytes, byte[] Slot, IReadOnlyList<RangeReply>? Data = null);
 
 /// <summary>Points the libvirt domains of a host to a disk that has moved into this storage domain.</summary>
 /// <param name="Guest">UUID of the libvirt domain that is running on the disk after a live move.</param>

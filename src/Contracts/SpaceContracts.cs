@@ -16,10 +16,12 @@ namespace OvirtSpm.Contracts;
 /// <param name="State"><c>active</c>, or <c>closed</c> to new disks; null from an earlier release.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk.</param>
+/// <param name="Subclusters">New overlays have subclusters, so that a first write does not copy a whole cluster.</param>
 public sealed record SpaceReply(
     long SizeBytes, long FreeBytes, long PromisedBytes, int? OvercommitPercent, long? PromiseLimitBytes, long ReserveBytes, int WarnPercent,
     string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0,
-    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null);
+    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
+    bool? Subclusters = null);
 
 /// <summary>Changes the pool's rules. A null field leaves that rule unchanged.</summary>
 /// <param name="OvercommitPercent">The limit on provisioned space, as a percentage of the pool's size; 0 for none.</param>
@@ -31,7 +33,8 @@ public sealed record SpaceReply(
 /// </param>
 /// <param name="State">The domain's state: <c>active</c>, or <c>closed</c> to new disks.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk: a whole number of tebibytes, from 8 to 64.</param>
+/// <param name="Subclusters">New overlays have subclusters, so that a first write does not copy a whole cluster.</param>
 public sealed record SpaceRequest(
     int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,
-    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null)
-    : IPoolRequest<SpaceReply>;
+    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
+    bool? Subclusters = null) : IPoolRequest<SpaceReply>;

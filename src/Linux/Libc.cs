@@ -27,6 +27,7 @@ internal static unsafe partial class Libc
     public const int SEEK_HOLE = 4;
 
     public const int MADV_HUGEPAGE = 14;
+    public const int POSIX_FADV_DONTNEED = 4;
 
     public const int RWF_DSYNC = 2;
     public const int FALLOC_FL_KEEP_SIZE = 1;
@@ -155,6 +156,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fsync(int descriptor);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial int posix_fadvise(int descriptor, long offset, long length, int advice);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int rename(string from, string to);

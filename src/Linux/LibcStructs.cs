@@ -65,7 +65,7 @@ internal unsafe struct WatchdogInfo
 /// <summary>The fields of <c>struct statx</c> that are read here.</summary>
 /// <remarks><code>
 ///  0 u32 mask   20 u32 uid   24 u32 gid   28 u16 mode   32 u64 inode   40 u64 size   48 u64 blocks of 512 bytes
-///  128 u32 rdev major   132 u32 rdev minor
+///  112 i64 mtime, s   120 u32 mtime, ns   128 u32 rdev major   132 u32 rdev minor
 ///  136 u32 dev major   140 u32 dev minor   256 end
 /// </code>Source: statx(2), checked by LibcAbiTests.</remarks>
 [StructLayout(LayoutKind.Explicit, Size = 256)]
@@ -79,6 +79,8 @@ internal struct FileStatus
     [FieldOffset(32)] public ulong Inode;
     [FieldOffset(40)] public ulong Size;
     [FieldOffset(48)] public ulong Blocks;
+    [FieldOffset(112)] public long ModifiedSeconds;
+    [FieldOffset(120)] public uint ModifiedNanoseconds;
     [FieldOffset(128)] public uint DeviceMajor;
     [FieldOffset(132)] public uint DeviceMinor;
     [FieldOffset(136)] public uint FileSystemMajor;

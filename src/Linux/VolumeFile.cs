@@ -82,6 +82,15 @@ internal sealed unsafe class VolumeFile : IOpenFile
         }
     });
 
+    /// <remarks>A file system that stores whole seconds could give two writes, one on each side of a backup, the same time.</remarks>
+    public Task<string?> VersionAsync() => device.UseAsync(descriptor =>
+    {
+        FileStatus status;
+        return Libc.statx(descriptor, "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) == 0
+            && status.ModifiedNanoseconds != 0
+            ? $"{status.Inode} {status.Size} {status.ModifiedSeconds} {status.ModifiedNanoseconds}" : null;
+    });
+
     public Task WhenWritesReturnedAsync() => device.WhenWritesReturnedAsync();
 
     public void Dispose()

@@ -91,18 +91,20 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public async Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress)
     {
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, chain, mayWrite, chain[0].Equals, grow);
+        var pull = await LayerPull.PlanAsync(served, chain);
         await using (var daemon = await StorageDaemon.OpenAsync(served, chain, chain[0].Equals, clock, CancellationToken.None))
         {
-            await daemon.PullAsync(progress);
-            // The job leaves tables in QEMU's cache, and 'quit' would not report a failure to write them.
             await daemon.ExportAsync(CancellationToken.None, writable: true);
             await using var client = await NbdClient.ConnectAsync(daemon.Socket, StorageDaemon.ExportName, CancellationToken.None);
+            await pull.CopyAsync(client, progress);
+            // The copy leaves tables in QEMU's cache, and 'quit' would not report a failure to write them.
             if (await client.FlushAsync(CancellationToken.None) is not 0 and var error)
             {
                 throw Refusal.Unavailable($"volume {chain[0].Volume} could not be flushed (error {error}). Its content is unchanged.");
             }
         }
         await served.FlushAsync();
+        await pull.VerifyAsync();
     }
 
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
@@ -110,7 +112,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [.. chain, target], mayWrite, layer => layer == target, grow);
         await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
         var address = await daemon.ExportAsync(stop);
-        string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
+        string[] zero = target.IsBlank ? ["--target-is-zero"] : [];
         await QemuCommand.RunAsync(
             $"copying volume {chain[0].Volume}", served.Directory, ["convert", "-p", "-n", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
         await served.FlushAsync();

@@ -32,6 +32,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [layer], mayWrite, _ => true, isNew: true);
         // Without -u, qemu-img would try to open the parent by its name, which is not a path on this host.
         string[] below = parent is null ? [] : ["-u", "-b", parent.Volume, "-F", parent.Format == VolumeFormat.Cow ? "qcow2" : "raw"];
+        below = parent is { UsesSubclusters: true } ? [.. below, "-o", "extended_l2=on,cluster_size=64k"] : below;
         using var limit = new CancellationTokenSource(Limit, clock);
         try
         {

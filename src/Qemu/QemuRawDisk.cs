@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Net.Sockets;
 using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Qemu;
@@ -12,26 +12,29 @@ sealed class QemuRawDisk : IRawDisk
     readonly IAsyncDisposable served;
     readonly StorageDaemon daemon;
     readonly NbdClient client;
-    readonly string address, name, advice;
+    readonly string name, advice;
 
-    QemuRawDisk(IAsyncDisposable served, StorageDaemon daemon, NbdClient client, string address, string name, string advice) =>
-        (this.served, this.daemon, this.client, this.address, this.name, this.advice) = (served, daemon, client, address, name, advice);
+    QemuRawDisk(IAsyncDisposable served, StorageDaemon daemon, NbdClient client, string name, string advice) =>
+        (this.served, this.daemon, this.client, this.name, this.advice) = (served, daemon, client, name, advice);
 
     public long SizeBytes => client.SizeBytes;
+
+    public bool IsBlank { get; private init; }
 
     /// <summary>Takes ownership of the exports and the daemon. They are disposed with the disk, or immediately if opening fails.</summary>
     /// <param name="name">The disk's name, for error messages.</param>
     /// <param name="advice">The advice to append to an I/O error.</param>
     public static async Task<QemuRawDisk> OpenAsync(
         IAsyncDisposable served, Func<Task<StorageDaemon>> open, bool writable, string name, CancellationToken stop,
-        string advice = "See the node's log; it is safe to resend the same data")
+        string advice = "See the node's log; it is safe to resend the same data", bool isBlank = false)
     {
         StorageDaemon? daemon = null;
         try
         {
             daemon = await open();
-            var address = await daemon.ExportAsync(stop, writable);
-            return new QemuRawDisk(served, daemon, await NbdClient.ConnectAsync(daemon.Socket, StorageDaemon.ExportName, stop), address, name, advice);
+            await daemon.ExportAsync(stop, writable);
+            var client = await NbdClient.ConnectAsync(daemon.Socket, StorageDaemon.ExportName, stop);
+            return new QemuRawDisk(served, daemon, client, name, advice) { IsBlank = isBlank };
         }
         catch
         {
@@ -61,23 +64,17 @@ sealed class QemuRawDisk : IRawDisk
 
     public async Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop)
     {
-        var map = await QemuCommand.RunAsync(
-            $"reading the allocation map of {name}", daemon.Directory, ["map", "--output=json", "-f", "raw", address], null, stop);
-        var runs = new List<DiskRun>();
-        using var json = JsonDocument.Parse(map);
-        foreach (var entry in json.RootElement.EnumerateArray())
+        try
         {
-            var run = new DiskRun(entry.GetProperty("start").GetInt64(), entry.GetProperty("length").GetInt64(), entry.GetProperty("zero").GetBoolean());
-            if (runs is [.., var last] && last.Zero == run.Zero)
-            {
-                runs[^1] = last with { Length = last.Length + run.Length };
-            }
-            else
-            {
-                runs.Add(run);
-            }
+            // Block status needs structured replies, with which QEMU would also query it for every read. It gets its own connection.
+            await using var mapped = await NbdClient.ConnectAsync(
+                new UnixDomainSocketEndPoint(daemon.Socket), name, StorageDaemon.ExportName, withMap: true, stop);
+            return await NbdRuns.ReadAsync(mapped, [new(0, SizeBytes, Zero: false)], NbdRuns.IsZero, stop);
         }
-        return runs;
+        catch (IOException failed)
+        {
+            throw Refusal.Unavailable($"reading the allocation map of {name} failed: {failed.Message}");
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -25,11 +25,11 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         // One qemu-img process uses both sockets, so both must be in its working directory.
         await using var file = ServedFile.ServeBeside(server, served.Directory, source);
         await CheckSizeAsync(file, source, stop);
-        string[] zero = target.Format == VolumeFormat.Cow ? ["--target-is-zero"] : [];
+        string[] zero = target.IsBlank ? ["--target-is-zero"] : [];
         await QemuCommand.RunAsync(
             $"importing {source.Name}", served.Directory, ["convert", "-p", "-n", .. zero, "-O", QemuImageTool.Name(target.Format), file.Address, served.UriOf(target)], progress, stop);
         await served.FlushAsync();
-        source.RequireUnchanged();
+        await source.RequireIntactAsync();
     }
 
     public async Task ExportAsync(IReadOnlyList<ImageLayer> chain, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
@@ -46,7 +46,8 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
     {
         var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [target], mayWrite, _ => true, grow);
         return await QemuRawDisk.OpenAsync(
-            served, () => StorageDaemon.OpenAsync(served, [target], _ => true, clock, stop), writable: true, $"volume {target.Volume}", stop);
+            served, () => StorageDaemon.OpenAsync(served, [target], _ => true, clock, stop), writable: true, $"volume {target.Volume}", stop,
+            isBlank: target.IsBlank);
     }
 
     public async Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain, CancellationToken stop)

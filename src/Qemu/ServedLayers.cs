@@ -12,6 +12,7 @@ sealed class ServedLayers : IAsyncDisposable
 
     readonly List<IDisposable?> kept = [];
 
+    readonly List<IReadOnlyList<DiskRun>?> maps = [];
     readonly List<ImageLayer> layers;
 
     readonly ScratchDirectory directory;
@@ -49,7 +50,11 @@ sealed class ServedLayers : IAsyncDisposable
                 VolumeExport? export = null;
                 export = new VolumeExport(options, table, space.SectorSize, new GrowthCallback(
                     (bytes, _) => grows ? GrowAsync(export!, grow!, bytes, segment => space.Segment(layer.Volume, segment)) : Task.FromResult(GrowthAnswer.PoolFull)), clock);
-                all.open.Add((export, server.Serve(all.directory.At(all.SocketOf(layer)), !options.ReadOnly ? new GuardedExport(export, mayWrite!) : layer.Runs is { } runs ? new KnownExport(export, runs) : export)));
+                all.maps.Add(options.ReadOnly && layer.Format == VolumeFormat.Raw
+                    ? layer.Runs ?? await space.RunsAsync(layer.Volume, export.SizeBytes) : null);
+                INbdExport offered = !options.ReadOnly ? new GuardedExport(export, mayWrite!)
+                    : all.maps[^1] is { } runs ? new KnownExport(export, runs) : export;
+                all.open.Add((export, server.Serve(all.directory.At(all.SocketOf(layer)), offered)));
                 ToolUser.AdmitToSocket(all.directory.At(all.SocketOf(layer)));
             }
             return all;
@@ -91,6 +96,12 @@ sealed class ServedLayers : IAsyncDisposable
 
     /// <summary>The socket's name, relative to the tools' working directory, <see cref="Directory"/>.</summary>
     public string SocketOf(ImageLayer layer) => $"{layers.IndexOf(layer)}";
+
+    /// <summary>The layer's stored bytes, including the extents by which it has grown.</summary>
+    public VolumeImage ImageOf(ImageLayer layer) => new(open[layers.IndexOf(layer)].Export.Table);
+
+    /// <inheritdoc cref="ImageLayer.Runs"/>
+    public IReadOnlyList<DiskRun>? RunsOf(ImageLayer layer) => maps[layers.IndexOf(layer)];
 
     public string UriOf(ImageLayer layer) => $"nbd+unix:///{layer.Volume}?socket={SocketOf(layer)}";
 

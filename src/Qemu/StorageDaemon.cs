@@ -106,34 +106,17 @@ sealed class StorageDaemon : IAsyncDisposable
 
     /// <summary>Writes what the leaf holds into the layer below, and flushes it.</summary>
     /// <exception cref="Refusal">QEMU refused the job or it failed; the leaf is unchanged.</exception>
-    public Task CommitAsync(IProgress<double> progress, CancellationToken stop) => CopyAsync(
-        "block-commit", chain[0], chain[1], json => json.WriteString("base-node", NodeName(chain, chain[1])), progress, stop);
-
-    /// <summary>
-    /// Streams the data of the layer below into the leaf. The job is never finalized, so the leaf's backing file name is unchanged.
-    /// </summary>
-    public Task PullAsync(IProgress<double> progress) => CopyAsync("block-stream", chain[1], chain[0], json =>
+    public async Task CommitAsync(IProgress<double> progress, CancellationToken stop)
     {
-        json.WriteBoolean("auto-finalize", false);
-        if (chain is [_, _, var below, ..])
-        {
-            json.WriteString("base-node", NodeName(chain, below));
-        }
-    }, progress, CancellationToken.None);
-
-    async Task CopyAsync(
-        string command, ImageLayer from, ImageLayer to, Action<Utf8JsonWriter> arguments, IProgress<double> progress,
-        CancellationToken stop)
-    {
-        var what = $"the content of volume {from.Volume} could not be written into {to.Volume}";
+        var what = $"the content of volume {chain[0].Volume} could not be written into {chain[1].Volume}";
         try
         {
-            await session.ExecuteAsync(command, json =>
+            await session.ExecuteAsync("block-commit", json =>
             {
                 json.WriteString("job-id", "copy");
                 json.WriteString("device", NodeName(chain, chain[0]));
                 json.WriteBoolean("auto-dismiss", false);
-                arguments(json);
+                json.WriteString("base-node", NodeName(chain, chain[1]));
             }, stop);
             await FollowJobAsync(what, progress, stop);
         }
@@ -158,7 +141,6 @@ sealed class StorageDaemon : IAsyncDisposable
                     break;
                 case "concluded" when job.TryGetProperty("error", out var error):
                     throw Refusal.Unavailable($"{what}: {error.GetString()}");
-                case "pending" when job.GetProperty("type").GetString() == "stream":
                 case "concluded":
                     return;
                 default:

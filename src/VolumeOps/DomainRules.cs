@@ -29,6 +29,10 @@ static class DomainRules
 
     public static void RefuseOnLocalStorage(SpaceRequest request)
     {
+        if (request.Subclusters == true)
+        {
+            throw Refusal.Unsupported("--subclusters applies only to a domain on LUNs or in a directory; local volumes are raw. Omit it.");
+        }
         if (IsGated(request))
         {
             throw Refusal.Unsupported("--state and --max-disk-size apply only to a domain on LUNs or in a directory. Omit them.");

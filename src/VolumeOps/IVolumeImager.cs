@@ -3,7 +3,8 @@ using OvirtSpm.Formats.Qcow2;
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>The backing file name and format to record in a qcow2 header.</summary>
-sealed record ParentName(string Volume, VolumeFormat Format);
+/// <param name="UsesSubclusters">A first write to the overlay copies 2 KiB from the parent instead of a whole cluster.</param>
+sealed record ParentName(string Volume, VolumeFormat Format, bool UsesSubclusters = false);
 
 /// <summary>Port: initializes, zeroes and discards the extents of volumes.</summary>
 interface IVolumeImager

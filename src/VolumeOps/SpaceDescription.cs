@@ -15,6 +15,7 @@ static class SpaceDescription
         IsQuickTakeover = request.Takeover is null ? now.IsQuickTakeover : request.Takeover == "quick",
         IsClosed = request.State is null ? now.IsClosed : request.State == "closed",
         Discards = request.Discard ?? now.Discards,
+        UsesSubclusters = request.Subclusters ?? now.UsesSubclusters,
         MaxDiskBytes = request.MaxDiskBytes ?? now.MaxDiskBytes,
     };
 
@@ -23,7 +24,7 @@ static class SpaceDescription
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
         space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null,
-        space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes);
+        space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes, space.Rules.UsesSubclusters);
 
     /// <exception cref="Refusal">The request changes nothing, or has an invalid value.</exception>
     public static void Check(SpaceRequest request, bool isOnLun = false)
@@ -38,7 +39,7 @@ static class SpaceDescription
         if (request == new SpaceRequest())
         {
             throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn, --state, --discard, --max-disk-size, "
-                + "--short-prefixes or --takeover.");
+                + "--subclusters, --short-prefixes or --takeover.");
         }
         DomainRules.Check(request, isOnLun);
         if (request.Takeover is not (null or "proven") && (request.Takeover != "quick" || !isOnLun))

@@ -12,6 +12,8 @@ sealed class MemoryDisk(int sizeBytes) : IRawDisk
     /// <summary>What happens instead of the next writes.</summary>
     public Func<Task>? Fails { get; set; }
 
+    public bool IsBlank { get; set; }
+
     public long SizeBytes => sizeBytes;
 
     public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)

@@ -11,7 +11,7 @@ static class DepartingChain
     {
         var text = new byte[SlotGeometry.TextBytes];
         return volume.Slot.Write(text) is var error && error == SlotError.None
-            ? new DepartingVolumeReply(volume.Uuid, volume.AllocatedBytes, text)
+            ? new DepartingVolumeReply(volume.Uuid, volume.AllocatedBytes, text, volume.Data)
             : throw Refusal.Conflict($"the metadata of volume {volume.Name} cannot be serialized: {Explanation.Of(error, "")}.");
     }
 
@@ -31,6 +31,12 @@ static class DepartingChain
             {
                 throw Wrong($"volume {volume.Name} has {volume.AllocatedBytes} bytes in extents of {reply.ExtentBytes}");
             }
+            var end = 0L;
+            foreach (var range in volume.Data ?? [])
+            {
+                end = range is { Length: > 0 } && range.Start >= end && range.Length <= volume.AllocatedBytes - range.Start
+                    ? range.Start + range.Length : throw Wrong($"the data ranges of volume {volume.Name} overlap or exceed it");
+            }
         }
         return volumes;
     }
@@ -39,7 +45,7 @@ static class DepartingChain
     const long MaxVolumeBytes = 2 * DomainLimits.LargestDiskBytes;
 
     static MovedVolume Read(DepartingVolumeReply volume) => volume is { Slot.Length: SlotGeometry.TextBytes } && VolumeSlot.TryParse(volume.Slot, out var slot) == SlotError.None
-        ? new MovedVolume(volume.Volume, volume.AllocatedBytes, slot!)
+        ? new MovedVolume(volume.Volume, volume.AllocatedBytes, slot!) { Data = volume.Data }
         : throw Wrong($"the metadata of volume {volume?.Volume} cannot be parsed");
 
     static Refusal Wrong(string why) => Refusal.Unavailable(

@@ -16,7 +16,6 @@ sealed class NodeCalls : IDisposable
     const int MaxRedirects = 50;
 
     readonly HttpClient http;
-    readonly ResiliencePipeline retry;
     readonly SpmSilence? known;
     readonly bool isForeign;
 
@@ -38,14 +37,6 @@ sealed class NodeCalls : IDisposable
                 : DomainPath.Of(node.AbsolutePath) is "" ? node : new Uri($"{DomainPath.NodeOf(node)}/"),
             Timeout = timeout,
         };
-        retry = new ResiliencePipelineBuilder().AddRetry(new RetryStrategyOptions
-        {
-            ShouldHandle = new PredicateBuilder().Handle<HttpRequestException>(failed => failed.StatusCode is null && !IsUnanswered(failed)).Handle<SocketException>(),
-            MaxRetryAttempts = 3,
-            Delay = TimeSpan.FromMilliseconds(100),
-            BackoffType = DelayBackoffType.Exponential,
-            UseJitter = true,
-        }).Build();
     }
 
     /// <summary>Directs all further requests through this node to another host of the pool.</summary>
@@ -54,21 +45,34 @@ sealed class NodeCalls : IDisposable
     /// <summary>The node's address, as the caller gave it.</summary>
     public Uri Node { get; }
 
+    public TimeSpan Timeout => http.Timeout;
+
     /// <param name="ask">Creates a new request, with a relative URL, for each attempt.</param>
     /// <param name="once">Disables retries, for a request that is not idempotent.</param>
+    /// <param name="streams">The response is not buffered, so <paramref name="read"/> must apply <see cref="Timeout"/> itself.</param>
     /// <exception cref="Refusal">The node rejected the request or did not respond.</exception>
-    public async Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, Func<HttpContent, Task<T>> read, bool once = false)
+    public async Task<T> AskAsync<T>(
+        string path, Func<HttpRequestMessage> ask, Func<HttpContent, Task<T>> read, bool once = false, bool streams = false)
     {
         var started = Stopwatch.GetTimestamp();
         Uri? spm = null;
+        async Task<T> AttemptAsync()
+        {
+            spm = null;
+            using var response = await SendAsync(ask, next => spm = next, streams);
+            if (response.IsSuccessStatusCode)
+            {
+                return await read(response.Content);
+            }
+            using var limit = new CancellationTokenSource(Timeout);
+            throw await RefusalOfAsync(response).WaitAsync(limit.Token);
+        }
         try
         {
-            return await (once ? ResiliencePipeline.Empty : retry).ExecuteAsync(async _ =>
-            {
-                spm = null;
-                using var response = await SendAsync(ask, next => spm = next);
-                return response.IsSuccessStatusCode ? await read(response.Content) : throw await RefusalOfAsync(response);
-            });
+            // Polly is loaded only after a failure, because that takes a tenth of a short command's time.
+            var first = AttemptAsync();
+            await Task.WhenAny((Task)first);
+            return await (once || first.IsCompletedSuccessfully ? first : RetryAsync(first, AttemptAsync));
         }
         catch (HttpRequestException failed) when (IsUnanswered(failed))
         {
@@ -104,15 +108,30 @@ sealed class NodeCalls : IDisposable
 
     public void Dispose() => http.Dispose();
 
+    static async Task<T> RetryAsync<T>(Task<T> first, Func<Task<T>> attempt)
+    {
+        var attempts = 0;
+        return await new ResiliencePipelineBuilder().AddRetry(new RetryStrategyOptions
+        {
+            ShouldHandle = new PredicateBuilder()
+                .Handle<HttpRequestException>(failed => failed.StatusCode is null && !IsUnanswered(failed)).Handle<SocketException>(),
+            MaxRetryAttempts = 3,
+            Delay = TimeSpan.FromMilliseconds(100),
+            BackoffType = DelayBackoffType.Exponential,
+            UseJitter = true,
+        }).Build().ExecuteAsync(async _ => await (attempts++ == 0 ? first : attempt()));
+    }
+
     /// <summary>Follows redirects explicitly, to report which host did not respond and to detect a node that redirects to itself.</summary>
-    async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> ask, Action<Uri> sentOn)
+    async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> ask, Action<Uri> sentOn, bool streams)
     {
         Uri? next = null;
         for (var redirects = 0; ; redirects++)
         {
             using var request = ask();
             request.RequestUri = next ?? request.RequestUri;
-            var response = await http.SendAsync(request);
+            var response = await http.SendAsync(
+                request, streams ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead);
             if (NextOf(response) is not { } there || redirects == MaxRedirects)
             {
                 return response;

@@ -158,28 +158,70 @@ sealed class NodeClient : IPeerNode, IDisposable
         return request;
     });
 
-    /// <summary>Reads one range of a download. A short read is an error.</summary>
-    public Task<byte[]> GetAsync(string transfer, long offsetBytes, int length) => ReadAsync(Transfer(transfer) + "/content", offsetBytes, length);
+    /// <summary>Writes the data and zero runs of a piece, in one request if the SPM supports that.</summary>
+    public async Task PutAsync(TransferReply upload, DiskPiece piece)
+    {
+        var rest = piece.Data;
+        foreach (var runs in piece.Runs.Chunk(upload.AcceptsRanges == true ? RangeList.MaxRanges : 1))
+        {
+            var data = rest[..(int)DiskPiece.DataBytes(runs)];
+            rest = rest[data.Length..];
+            await (runs switch
+            {
+                [{ Zero: true } hole] => ChangeUploadAsync(upload.Transfer, new UploadChange.Zero(hole.Start, hole.Length)),
+                [var only] => PutAsync(upload.Transfer, only.Start, data),
+                _ => AskAsync<TransferReply>(
+                    "v1/transfers", () => new(HttpMethod.Put, Ranges(upload, runs)) { Content = new ReadOnlyMemoryContent(data) }),
+            });
+        }
+    }
+
+    /// <summary>Reads the data runs of a piece, in one request if the SPM supports that. A short read is an error.</summary>
+    public async Task GetAsync(TransferReply download, DiskPiece piece)
+    {
+        if (download.AcceptsRanges == true && piece.Runs.Where(run => !run.Zero).ToList() is { Count: > 1 } runs)
+        {
+            await ReadAsync(Ranges(download, runs), null, piece.Data);
+            return;
+        }
+        foreach (var (run, into) in piece.Parts().Where(part => !part.Run.Zero))
+        {
+            await ReadAsync(Transfer(download.Transfer) + "/content", run.Start, into);
+        }
+    }
+
+    static string Ranges(TransferReply transfer, IEnumerable<DiskRun> runs) =>
+        $"{Transfer(transfer.Transfer)}/content?ranges={RangeList.Format(runs)}";
 
     public Task<DepartureReply> BeginDepartureAsync(DepartureRequest request) => SendAsync<DepartureReply>(HttpMethod.Post, "v1/departures", request);
 
     /// <summary>Reads one range of a volume that is being moved. A short read is an error.</summary>
-    public Task<byte[]> GetAsync(string departure, Guid volume, long offsetBytes, int length) =>
-        ReadAsync($"{Transfer(departure)}/volumes/{volume}/content", offsetBytes, length);
+    public Task GetAsync(string departure, Guid volume, long offsetBytes, Memory<byte> into) =>
+        ReadAsync($"{Transfer(departure)}/volumes/{volume}/content", offsetBytes, into);
 
     public Task<TransferReply> TransferAsync(string transfer) => SendAsync<TransferReply>(HttpMethod.Get, Transfer(transfer));
 
-    async Task<byte[]> ReadAsync(string path, long offsetBytes, int length)
+    Task<HttpContent> ReadAsync(string path, long? offsetBytes, Memory<byte> into) => calls.AskAsync(path, () =>
     {
-        var bytes = await calls.AskAsync(path, () =>
+        var request = new HttpRequestMessage(HttpMethod.Get, path);
+        request.Headers.Range = offsetBytes is null ? null : new RangeHeaderValue(offsetBytes, offsetBytes + into.Length - 1);
+        return request;
+    }, async content =>
+    {
+        using var limit = new CancellationTokenSource(calls.Timeout);
+        try
         {
-            var request = new HttpRequestMessage(HttpMethod.Get, path);
-            request.Headers.Range = new RangeHeaderValue(offsetBytes, offsetBytes + length - 1);
-            return request;
-        }, content => content.ReadAsByteArrayAsync());
-        return bytes.Length == length ? bytes : throw Refusal.Unavailable(
-            $"{calls.Node} sent {bytes.Length} bytes, but {length} were requested. Is that a node?");
-    }
+            var body = await content.ReadAsStreamAsync(limit.Token);
+            var sent = await body.ReadAtLeastAsync(into, into.Length, throwOnEndOfStream: false, limit.Token)
+                + await body.ReadAsync(new byte[1], limit.Token);
+            return sent == into.Length ? content : throw Refusal.Unavailable(
+                $"{calls.Node} sent {content.Headers.ContentLength ?? sent} bytes, but {into.Length} were requested. Is that a node?");
+        }
+        catch (Exception cut) when (cut is IOException or OperationCanceledException)
+        {
+            throw cut is IOException ? new HttpRequestException(cut.Message, cut) : new TaskCanceledException(cut.Message, cut);
+        }
+    }, streams: true);
 
     public Task<VolumeReply> FinishTransferAsync(string transfer) => SendAsync<VolumeReply>(HttpMethod.Post, Transfer(transfer) + "/finish");
 

@@ -59,11 +59,19 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
         }
     });
 
-    public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => UseAsync(async () =>
+    /// <remarks>After a cancellation, the request may still write to the buffer, so the caller must not reuse it.</remarks>
+    public Task ReadAsync(DiskPiece piece, CancellationToken stop) => UseAsync(async () =>
     {
-        (await spm.GetAsync(transfer.Transfer, offsetBytes, buffer.Length).WaitAsync(stop)).CopyTo(buffer);
+        await spm.GetAsync(transfer, piece).WaitAsync(stop);
         return true;
     });
+
+    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
+    {
+        var piece = new DiskPiece([new(offsetBytes, buffer.Length, Zero: false)], new byte[buffer.Length]);
+        await ReadAsync(piece, stop);
+        piece.Data.CopyTo(buffer);
+    }
 
     public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => UseAsync<IReadOnlyList<DiskRun>>(async () =>
         [.. (await spm.ExtentsAsync(transfer.Transfer).WaitAsync(stop)).Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero))]);

@@ -241,7 +241,6 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
 
         public IReadOnlyList<MovedVolume> Volumes => volumes;
 
-        public async Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into) =>
-            (await spm.GetAsync(id, volume, offsetBytes, into.Length)).CopyTo(into);
+        public Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into) => spm.GetAsync(id, volume, offsetBytes, into);
     }
 }

@@ -10,10 +10,11 @@ delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<
 /// <param name="open">Opens the guest-visible content of an image file.</param>
 sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
 {
-    const int PieceBytes = UploadSender.PieceBytes;
-
     readonly NodeClient asked = TokenClient.OfUser(url);
     readonly RequestIds ids = new(0, Guid.NewGuid());
+
+    /// <summary>Creates the file of an export.</summary>
+    public Func<string, Stream> CreateFile { get; init; } = path => new FileStream(path, FileMode.CreateNew);
 
     public async Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop)
     {
@@ -21,9 +22,9 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         var runs = await disk.RunsAsync(stop);
         return await UploadAsync(new UploadRequest(file.VirtualSizeBytes, request), progress, stop, async sender =>
         {
-            await sender.SendMissingAsync(runs, (at, into) => disk.ReadAsync(at, into, CancellationToken.None));
+            await sender.SendMissingAsync(runs, Reader(disk));
             await sender.CompleteAsync();
-            file.RequireUnchanged();
+            await file.RequireIntactAsync();
         });
     }
 
@@ -42,17 +43,18 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             await using var disk = sender.HasSentAll ? null : await open(file, stop);
             if (disk is not null)
             {
-                await sender.SendMissingAsync(await disk.RunsAsync(stop), (at, into) => disk.ReadAsync(at, into, CancellationToken.None));
+                await sender.SendMissingAsync(await disk.RunsAsync(stop), Reader(disk));
             }
             await sender.CompleteAsync();
         });
 
     public async Task ExportAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
-        var raw = format == DiskFormat.Raw ? path : path + ".raw";
+        var raw = format is DiskFormat.Raw or DiskFormat.Qcow2 ? path : path + ".raw";
         try
         {
-            await new FailoverWait([asked], progress, stop).RunAsync(() => DownloadAsync(reference, raw, progress, stop));
+            await new FailoverWait([asked], progress, stop)
+                .RunAsync(() => DownloadAsync(reference, null, raw, format == DiskFormat.Qcow2, progress, stop));
             if (raw != path)
             {
                 await convert(raw, path, format, progress, stop);
@@ -67,21 +69,8 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
     }
 
-    public async Task ExportSinceAsync(string reference, string since, string path, IProgress<double> progress, CancellationToken stop)
-    {
-        await using var spm = await LeaderAsync();
-        var transfer = await spm.BeginDownloadAsync(reference, ids.Next(), since);
-        await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
-        {
-            await using (var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true))
-            {
-                var runs = (await spm.ExtentsAsync(transfer.Transfer)).Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero, extent.Same ?? false)).ToList();
-                await DifferenceImage.WriteAsync(
-                    file, transfer.SizeBytes, runs, async (at, buffer) => (await spm.GetAsync(transfer.Transfer, at, buffer.Length)).CopyTo(buffer), progress, stop);
-            }
-            return await spm.FinishTransferAsync(transfer.Transfer);
-        });
-    }
+    public Task ExportSinceAsync(string reference, string since, string path, IProgress<double> progress, CancellationToken stop) =>
+        DownloadAsync(reference, since, path, asQcow2: true, progress, stop);
 
     /// <summary>Joins a download from this domain to an upload into another one.</summary>
     public Task<VolumeReply> CopyAsync(
@@ -102,10 +91,10 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             {
                 // R24: a repeated request finds its upload complete.
                 var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
-                await using var sender = new UploadSender(there, upload.Transfer, download.SizeBytes, progress, stop);
+                await using var sender = new UploadSender(there, upload, download.SizeBytes, progress, stop);
                 await sender.SendMissingAsync(
                     extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)),
-                    async (at, into) => (await here.GetAsync(download.Transfer, at, into.Length)).CopyTo(into));
+                    piece => here.GetAsync(download, piece));
                 await sender.CompleteAsync();
                 await here.FinishTransferAsync(download.Transfer);
                 return await there.FinishTransferAsync(upload.Transfer);
@@ -115,20 +104,25 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
 
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
-    async Task<VolumeReply> DownloadAsync(string reference, string path, IProgress<double> progress, CancellationToken stop)
+    static PieceStep Reader(IRawDisk disk) => piece => piece.ForDataAsync((at, into) => disk.ReadAsync(at, into, CancellationToken.None));
+
+    async Task<VolumeReply> DownloadAsync(
+        string reference, string? since, string path, bool asQcow2, IProgress<double> progress, CancellationToken stop)
     {
         await using var spm = await LeaderAsync();
-        var transfer = await spm.BeginDownloadAsync(reference, ids.Next());
+        var transfer = await spm.BeginDownloadAsync(reference, ids.Next(), since);
         return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
         {
-            await using var file = new FileStream(path, FileMode.CreateNew);
+            await using var file = CreateFile(path);
             try
             {
-                file.SetLength(transfer.SizeBytes);
-                foreach (var extent in await spm.ExtentsAsync(transfer.Transfer))
-                {
-                    await ReceiveAsync(spm, transfer.Transfer, file, extent, at => progress.Report((double)at / transfer.SizeBytes), stop);
-                }
+                var runs = (await spm.ExtentsAsync(transfer.Transfer))
+                    .Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero, extent.Same ?? false)).ToList();
+                Task ReadAsync(DiskPiece piece) => spm.GetAsync(transfer, piece);
+                await (asQcow2
+                    ? new DifferenceImage(new Qcow2Writer(file, transfer.SizeBytes) { IsIncrement = since is not null }, runs)
+                        .WriteAsync(ReadAsync, progress, stop)
+                    : WriteRawAsync(file, transfer.SizeBytes, runs, ReadAsync, progress, stop));
                 return await spm.FinishTransferAsync(transfer.Transfer);
             }
             catch (Refusal)
@@ -149,7 +143,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
             var transfer = await spm.BeginUploadAsync(request with { Volume = request.Volume with { Request = id } });
             return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
             {
-                await using var sender = new UploadSender(spm, transfer.Transfer, request.SizeBytes, progress, stop);
+                await using var sender = new UploadSender(spm, transfer, request.SizeBytes, progress, stop);
                 // R24: a repeated request finds its upload complete.
                 await (transfer.State == "done" ? Task.CompletedTask : send(sender));
                 return await spm.FinishTransferAsync(transfer.Transfer);
@@ -162,12 +156,13 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         {
             await foreach (var extent in image.Extents.TakeWhile(_ => !whole.IsFaulted).Where(extent => extent.Kind != MapKind.Compressed))
             {
-                await sender.SendAsync(new DiskRun(extent.Start, extent.Length, Zero: extent.Kind != MapKind.Data), async (at, into) =>
+                var run = new DiskRun(extent.Start, extent.Length, Zero: extent.Kind != MapKind.Data);
+                await sender.SendAsync([run], piece => piece.ForDataAsync(async (at, into) =>
                 {
                     // Stop sending as soon as the image has been rejected.
                     await (whole.IsFaulted ? whole : Task.CompletedTask);
                     await image.File.ReadAsync(extent.Offset!.Value + at - extent.Start, into);
-                });
+                }));
             }
         }
         catch (Qcow2Refused)
@@ -176,18 +171,19 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
         }
     }
 
-    static async Task ReceiveAsync(NodeClient spm, string transfer, FileStream file, ExtentReply extent, Action<long> came, CancellationToken stop)
+    static Task WriteRawAsync(
+        Stream file, long sizeBytes, List<DiskRun> runs, PieceStep read, IProgress<double> progress, CancellationToken stop)
     {
-        for (var at = extent.Start; !extent.Zero && at < extent.Start + extent.Length; at += PieceBytes)
+        file.SetLength(sizeBytes);
+        return CopyPipeline.RunAsync(runs.Where(run => !run.Zero), read, async piece =>
         {
-            stop.ThrowIfCancellationRequested();
-            var bytes = await spm.GetAsync(transfer, at, (int)Math.Min(PieceBytes, extent.Start + extent.Length - at));
-            foreach (var (offset, data) in ZeroRuns.Data(bytes, at, PieceBytes))
+            foreach (var (run, data) in piece.WithoutZeros(Qcow2Writer.ClusterBytes).Parts().Where(part => !part.Run.Zero))
             {
-                await RandomAccess.WriteAsync(file.SafeFileHandle, data, offset, CancellationToken.None);
+                file.Position = run.Start;
+                await file.WriteAsync(data, CancellationToken.None);
             }
-            came(at + bytes.Length);
-        }
+            progress.Report((double)piece.End / sizeBytes);
+        }, stop);
     }
 
     /// <summary>Runs a transfer and cancels its task on any failure, so that the SPM does not keep waiting for this client.</summary>

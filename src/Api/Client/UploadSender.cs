@@ -1,70 +1,49 @@
-using System.Buffers;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Sends the content of one upload. Several pieces are in flight, so that reading, the network and the writes overlap.</summary>
-sealed class UploadSender(NodeClient spm, string transfer, long sizeBytes, IProgress<double> progress, CancellationToken stop)
+/// <summary>Sends the content of one upload, and tracks which ranges have been sent.</summary>
+sealed class UploadSender(NodeClient spm, TransferReply upload, long sizeBytes, IProgress<double> progress, CancellationToken stop)
     : IAsyncDisposable
 {
-    public const int PieceBytes = 4 << 20;
-
-    const int InFlight = 4, ClusterBytes = 64 << 10;
-
-    readonly Queue<Task> sending = [];
+    readonly CopyPipeline pipeline = new(stop);
     readonly Coverage sent = new(sizeBytes);
+    long acknowledgedBytes;
 
     public bool HasSentAll => sent.IsWhole;
 
-    /// <summary>Sends the parts of the given ranges that have not been sent yet. The ranges must be in ascending order.</summary>
-    public async Task SendMissingAsync(IEnumerable<DiskRun> runs, Func<long, Memory<byte>, Task> read)
+    /// <summary>Sends the parts of the given ranges that have not been sent yet.</summary>
+    public Task SendMissingAsync(IEnumerable<DiskRun> runs, PieceStep read)
     {
-        var gaps = new Queue<(long OffsetBytes, long LengthBytes)>(sent.Missing(int.MaxValue));
-        foreach (var run in runs)
+        // QEMU rounds the size up to whole sectors. The padding is outside every gap, so it is not sent.
+        var gaps = new Coverage(sizeBytes);
+        foreach (var (offset, length) in sent.Missing(int.MaxValue))
         {
-            // QEMU rounds the size up to whole sectors. The padding is outside every gap, so it is not sent.
-            for (var end = run.Start + run.Length; gaps.TryPeek(out var gap) && gap.OffsetBytes < end; gaps.Dequeue())
-            {
-                var (from, gapEnd) = (Math.Max(run.Start, gap.OffsetBytes), gap.OffsetBytes + gap.LengthBytes);
-                await SendAsync(new DiskRun(from, Math.Min(end, gapEnd) - from, run.Zero), read);
-                if (gapEnd > end)
-                {
-                    break;
-                }
-            }
+            gaps.Add(offset, length);
         }
+        return SendAsync(runs.SelectMany(
+            run => gaps.Within(run.Start, run.Length), (run, gap) => new DiskRun(gap.OffsetBytes, gap.LengthBytes, run.Zero)), read);
     }
 
-    /// <summary>Sends one range, and returns when its last piece is in flight.</summary>
-    public async Task SendAsync(DiskRun run, Func<long, Memory<byte>, Task> read)
+    /// <summary>Sends ranges in ascending order, and returns when their last piece is in flight.</summary>
+    public Task SendAsync(IEnumerable<DiskRun> runs, PieceStep read) => pipeline.AddAsync(runs, async piece =>
     {
-        for (long at = run.Start, end = run.Start + run.Length, length; at < end; at += length)
+        foreach (var run in piece.Runs)
         {
-            await (sending.Count == InFlight ? sending.Dequeue() : Task.CompletedTask);
-            stop.ThrowIfCancellationRequested();
-            length = run.Zero ? end - at : Math.Min(PieceBytes, end - at);
-            sending.Enqueue(run.Zero ? ZeroAsync(at, length) : PutAsync(at, (int)length, read));
-            sent.Add(at, length);
-            progress.Report((double)sent.CoveredBytes / sizeBytes);
+            sent.Add(run.Start, run.Length);
         }
-    }
+        await read(piece);
+        // Clusters of zeros are not sent as data, so that they stay unallocated.
+        await spm.PutAsync(upload, piece.WithoutZeros(Qcow2Writer.ClusterBytes));
+    }, piece =>
+    {
+        progress.Report((double)(acknowledgedBytes += piece.Runs.Sum(run => run.Length)) / sizeBytes);
+        return Task.CompletedTask;
+    });
 
     /// <summary>Waits until the SPM has acknowledged every piece.</summary>
-    public Task CompleteAsync() => Task.WhenAll(sending);
+    public Task CompleteAsync() => pipeline.CompleteAsync();
 
-    public async ValueTask DisposeAsync() => await Task.WhenAny(CompleteAsync());
-
-    Task ZeroAsync(long at, long length) => spm.ChangeUploadAsync(transfer, new UploadChange.Zero(at, length));
-
-    /// <summary>Clusters of zeros are not sent as data, so that they stay unallocated.</summary>
-    async Task PutAsync(long at, int length, Func<long, Memory<byte>, Task> read)
-    {
-        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
-        var piece = buffer.Memory[..length];
-        await read(at, piece);
-        foreach (var (offset, bytes, isZero) in ZeroRuns.Split(piece, at, ClusterBytes))
-        {
-            await (isZero ? ZeroAsync(offset, bytes.Length) : spm.PutAsync(transfer, offset, bytes));
-        }
-    }
+    public ValueTask DisposeAsync() => pipeline.DisposeAsync();
 }

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Json;
@@ -58,6 +59,7 @@ static class ApiServer
         {
             builder.Services.AddSingleton(service).Configure<HostOptions>(host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         }
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, ConnectionBuffers>();
         builder.Services.AddRouting();
         builder.Services.Configure<JsonOptions>(options =>
         {

@@ -37,11 +37,12 @@ static class TransferRoutes
         app.MapMethods("/v1/transfers/{transfer}/content", ["PATCH"], Role.Operator,
             (string transfer, UploadChange change, HttpRequest http) =>
                 ApiServer.AtLeaderAsync(node, http, () => ChangeAsync(node.Transfers, transfer, change, http.HttpContext.RequestAborted)));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, (string transfer, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => PutAsync(node.Transfers, transfer, http)));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator, (string transfer, HttpContext http) =>
-            ApiServer.AtLeaderAsync(
-                node, http.Request, () => SendAsync(node.Transfers.Download(transfer), http), _ => Results.Empty));
+        app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, (string transfer, string? ranges, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () =>
+                ranges is null ? PutAsync(node.Transfers, transfer, http) : PutRangesAsync(node.Transfers, transfer, ranges, http)));
+        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator,
+            (string transfer, string? ranges, HttpContext http) => ApiServer.AtLeaderAsync(
+                node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http), _ => Results.Empty));
         MoveRoutes.Map(app, node);
     }
 
@@ -89,6 +90,25 @@ static class TransferRoutes
         return transfers.Get(transfer);
     }
 
+    static async Task<TransferReply> PutRangesAsync(IDiskTransfers transfers, string transfer, string ranges, HttpRequest http)
+    {
+        var (upload, gone) = (transfers.Upload(transfer), http.HttpContext.RequestAborted);
+        var runs = RangeList.Parse(ranges, upload.SizeBytes);
+        if (DiskPiece.DataBytes(runs) != http.ContentLength)
+        {
+            throw Refusal.Invalid($"the ranges have {DiskPiece.DataBytes(runs)} bytes of data; send that as the Content-Length.");
+        }
+        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
+        foreach (var group in DiskPiece.Group(runs, PieceBytes))
+        {
+            var piece = new DiskPiece(group, buffer.Memory[..(int)DiskPiece.DataBytes(group)]);
+            await http.Body.ReadExactlyAsync(piece.Data, gone);
+            await Task.WhenAll(piece.Parts().Select(part => part.Run.Zero
+                ? upload.ZeroAsync(part.Run.Start, part.Run.Length, gone) : upload.WriteAsync(part.Run.Start, part.Bytes, gone)));
+        }
+        return transfers.Get(transfer);
+    }
+
     static (long OffsetBytes, long LengthBytes) Range(HttpRequest http, long sizeBytes)
     {
         var length = http.ContentLength ?? throw Refusal.Invalid("the Content-Length header is missing.");
@@ -109,10 +129,11 @@ static class TransferRoutes
         return (range.From!.Value, length);
     }
 
-    static async Task<long> SendAsync(Download download, HttpContext http)
+    static async Task<long> SendAsync(Download download, string? ranges, HttpContext http)
     {
         await download.Opened.WaitAsync(http.RequestAborted);
-        return await SendAsync(download.SizeBytes, download.ReadAsync, http);
+        return await (ranges is null ? SendAsync(download.SizeBytes, download.ReadAsync, http)
+            : SendAsync(RangeList.Parse(ranges, download.SizeBytes), download.ReadAsync, http));
     }
 
     /// <summary>Sends one range, or the whole content. A request for several ranges gets the whole content, as HTTP allows.</summary>
@@ -133,6 +154,12 @@ static class TransferRoutes
             response.Headers.ContentRange = length > 0 ? $"bytes {from}-{from + length - 1}/{size}" : $"bytes */{size}";
             response.StatusCode = (int)(length > 0 ? HttpStatusCode.PartialContent : HttpStatusCode.RequestedRangeNotSatisfiable);
         }
+        return await SendAsync([new DiskRun(from, length, Zero: false)], read, http);
+    }
+
+    static async Task<long> SendAsync(List<DiskRun> runs, Func<long, Memory<byte>, Task> read, HttpContext http)
+    {
+        var (response, length) = (http.Response, DiskPiece.DataBytes(runs));
         response.ContentType = "application/octet-stream";
         response.ContentLength = length;
         if (HttpMethods.IsHead(http.Request.Method) || length == 0)
@@ -143,11 +170,11 @@ static class TransferRoutes
         var done = 0L;
         try
         {
-            while (done < length)
+            foreach (var group in DiskPiece.Group(runs, PieceBytes))
             {
-                var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, length - done));
+                var piece = buffer.AsMemory(0, (int)DiskPiece.DataBytes(group));
                 // Do not cancel the read when the client disconnects: it could still write to the buffer after that has been reused.
-                await read(from + done, piece);
+                await new DiskPiece(group, piece).ForDataAsync(read);
                 await response.Body.WriteAsync(piece, http.RequestAborted);
                 done += piece.Length;
             }

@@ -15,6 +15,7 @@ namespace OvirtSpm.Formats.Domain;
 /// SPM_NO_SHORT_PREFIX=1    commands that destroy data refuse a UUID prefix of under 8 characters
 /// SPM_TAKEOVER=quick       a silent SPM is deposed before it is proven dead
 /// SPM_DISCARD=1            freed extents are discarded
+/// SPM_SUBCLUSTERS=1        new overlays have extended L2 entries
 /// SPM_STATE=closed         the domain accepts no new disks
 /// SPM_MAX_DISK_TIB=32      the largest virtual size of a disk; 8 without the tag
 /// </code>
@@ -31,6 +32,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const string NoShortPrefixTag = "SPM_NO_SHORT_PREFIX=1";
     public const string QuickTakeoverTag = "SPM_TAKEOVER=quick";
     public const string DiscardTag = "SPM_DISCARD=1";
+    public const string SubclustersTag = "SPM_SUBCLUSTERS=1";
     public const string ClosedTag = "SPM_STATE=closed";
     public const string MaxDiskPrefix = "SPM_MAX_DISK_TIB=";
 
@@ -47,13 +49,16 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
     public bool Discards { get; init; }
 
+    public bool UsesSubclusters { get; init; }
+
     public bool IsClosed { get; init; }
 
     /// <summary>The largest virtual size of a disk, in bytes; a multiple of 1 TiB.</summary>
     public long MaxDiskBytes { get; init; } = DomainLimits.DefaultDiskLimitBytes;
 
     public static bool IsSpace(string tag) =>
-        tag is NoShortPrefixTag or QuickTakeoverTag or DiscardTag or ClosedTag || tag.StartsWith(MaxDiskPrefix, StringComparison.Ordinal)
+        tag is NoShortPrefixTag or QuickTakeoverTag or DiscardTag or ClosedTag or SubclustersTag
+        || tag.StartsWith(MaxDiskPrefix, StringComparison.Ordinal)
         || tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
         || tag.StartsWith(ReserveMibPrefix, StringComparison.Ordinal) || tag.StartsWith(WarnPrefix, StringComparison.Ordinal);
 
@@ -61,12 +66,13 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     {
         int? overcommit = null, percent = null, mib = null, warn = null, tib = null;
         var wrong = ImmutableArray.CreateBuilder<string>();
-        bool refusesShortPrefixes = false, isQuick = false, discards = false, isClosed = false;
+        bool refusesShortPrefixes = false, isQuick = false, discards = false, isClosed = false, usesSubclusters = false;
         foreach (var tag in tags.Where(IsSpace))
         {
             refusesShortPrefixes |= tag == NoShortPrefixTag;
             isQuick |= tag == QuickTakeoverTag;
             discards |= tag == DiscardTag;
+            usesSubclusters |= tag == SubclustersTag;
             isClosed |= tag == ClosedTag;
             if (!Take(tag, OvercommitPrefix, LeastOvercommitPercent, MostOvercommitPercent, Math.Min, ref overcommit)
                 || !Take(tag, ReservePercentPrefix, 0, MostReservePercent, Math.Max, ref percent)
@@ -81,7 +87,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
         return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()))
         {
             RefusesShortPrefixes = refusesShortPrefixes, IsQuickTakeover = isQuick, Discards = discards, IsClosed = isClosed,
-            MaxDiskBytes = (long)(tib ?? LeastDiskTib) << 40,
+            MaxDiskBytes = (long)(tib ?? LeastDiskTib) << 40, UsesSubclusters = usesSubclusters,
         };
     }
 
@@ -114,7 +120,10 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
             Add(MaxDiskPrefix, MaxDiskBytes >> 40);
         }
         (bool IsOn, string Tag)[] switches =
-            [(RefusesShortPrefixes, NoShortPrefixTag), (IsQuickTakeover, QuickTakeoverTag), (Discards, DiscardTag), (IsClosed, ClosedTag)];
+        [
+            (RefusesShortPrefixes, NoShortPrefixTag), (IsQuickTakeover, QuickTakeoverTag), (Discards, DiscardTag), (IsClosed, ClosedTag),
+            (UsesSubclusters, SubclustersTag),
+        ];
         tags.AddRange(switches.Where(one => one.IsOn).Select(one => one.Tag));
         return tags.ToImmutable();
     }

@@ -63,6 +63,18 @@ public sealed class Coverage(long sizeBytes)
         }
     }
 
+    /// <summary>The covered parts of a range, in order.</summary>
+    public List<(long OffsetBytes, long LengthBytes)> Within(long offsetBytes, long lengthBytes)
+    {
+        var (parts, end) = (new List<(long, long)>(), offsetBytes + lengthBytes);
+        for (var at = FirstEndingAtOrAfter(offsetBytes + 1); lengthBytes > 0 && at < runs.Count && runs.GetKeyAtIndex(at) < end; at++)
+        {
+            var start = Math.Max(offsetBytes, runs.GetKeyAtIndex(at));
+            parts.Add((start, Math.Min(end, runs.GetValueAtIndex(at)) - start));
+        }
+        return parts;
+    }
+
     /// <summary>The first gaps, in order.</summary>
     public IReadOnlyList<(long OffsetBytes, long LengthBytes)> Missing(int most)
     {

@@ -31,7 +31,7 @@ public static class Qcow2Map
     public static IAsyncEnumerable<MapExtent> ReadByTableAsync(Qcow2Image image) => ReadAsync(image, (_, _) => { }, byTable: true);
 
     /// <param name="compressed">Called with the offset and maximum length of each compressed cluster.</param>
-    internal static async IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image, Action<long, long> compressed, bool byTable = false)
+    public static async IAsyncEnumerable<MapExtent> ReadAsync(Qcow2Image image, Action<long, long> compressed, bool byTable = false)
     {
         image.CheckLayout();
         var header = image.Header;
@@ -90,7 +90,8 @@ public static class Qcow2Map
 
     /// <summary>The number of parts to map separately: 32 if the entry's subclusters may differ, otherwise 1.</summary>
     private static int Parts(Qcow2Header header, ReadOnlySpan<byte> entry) =>
-        header.HasExtendedL2 && BinaryPrimitives.ReadUInt64BigEndian(entry[8..]) is not (0 or uint.MaxValue) ? Qcow2L2.SubClusters : 1;
+        header.HasExtendedL2 && BinaryPrimitives.ReadUInt64BigEndian(entry[8..]) is not (0 or uint.MaxValue or (ulong)uint.MaxValue << 32)
+            ? Qcow2L2.SubClusters : 1;
 
     private static (MapKind Kind, long? Offset) Of(Qcow2Header header, ReadOnlySpan<byte> bytes, int part)
     {

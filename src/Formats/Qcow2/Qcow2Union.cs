@@ -29,16 +29,17 @@ public static class Qcow2Union
         return end + ((more + Divide((end >> header.ClusterBits) + more, header.RefcountBlockEntries - 1)) << header.ClusterBits);
     }
 
-    /// <summary>Counts the bytes of guest data in one image, excluding its backing file.</summary>
+    /// <summary>Counts the bytes of the clusters with guest data in one image. A single subcluster occupies a whole cluster.</summary>
     /// <exception cref="Qcow2Refused"/>
     public static async ValueTask<long> DataBytesAsync(IImageArea image)
     {
-        var bytes = 0L;
-        await foreach (var extent in Qcow2Map.ReadAsync(await Qcow2Image.OpenAsync(image)))
+        var (opened, clusters, done) = (await Qcow2Image.OpenAsync(image), 0L, 0L);
+        await foreach (var extent in Qcow2Map.ReadAsync(opened).Where(extent => extent.Kind is MapKind.Data or MapKind.Compressed))
         {
-            bytes += extent.Kind is MapKind.Data or MapKind.Compressed ? extent.Length : 0;
+            var end = opened.Header.ClustersOf(extent.Start + extent.Length);
+            (clusters, done) = (clusters + end - Math.Max(done, extent.Start >> opened.Header.ClusterBits), end);
         }
-        return bytes;
+        return clusters << opened.Header.ClusterBits;
     }
 
     /// <summary>Counts the clusters and L2 tables that the lower image may have to allocate for the upper one's contents.</summary>
@@ -48,7 +49,7 @@ public static class Qcow2Union
         var (data, tables, done, lastTable) = (0L, 0L, 0L, -1L);
         await using var there = InPlaceRanges(lower).GetAsyncEnumerator();
         var more = await there.MoveNextAsync();
-        await foreach (var extent in Qcow2Map.ReadAsync(upper))
+        await foreach (var extent in Qcow2Map.ReadAsync(upper).SelectMany(extent => SplitAtClusters(extent, header)))
         {
             if (extent.Kind == MapKind.Unallocated)
             {
@@ -77,6 +78,15 @@ public static class Qcow2Union
             done = Math.Max(done, to);
         }
         return (data, tables);
+    }
+
+    /// <summary>Separates the partial clusters at both ends, so that a long range of zeros is not counted as data.</summary>
+    private static IEnumerable<MapExtent> SplitAtClusters(MapExtent extent, Qcow2Header header)
+    {
+        var end = extent.Start + extent.Length;
+        var (first, last) = (header.ClustersOf(extent.Start) << header.ClusterBits, end >> header.ClusterBits << header.ClusterBits);
+        long[] bounds = first < last ? [extent.Start, first, last, end] : [extent.Start, end];
+        return bounds.Zip(bounds[1..], (from, to) => new MapExtent(from, to - from, extent.Kind, null)).Where(part => part.Length > 0);
     }
 
     /// <summary>The ranges of virtual clusters that can be overwritten in place.</summary>

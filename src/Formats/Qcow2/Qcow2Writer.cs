@@ -1,38 +1,47 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
 
 namespace OvirtSpm.Formats.Qcow2;
 
 /// <summary>Writes a new qcow2 image in one sequential pass. Ranges that are skipped stay unallocated.</summary>
 /// <remarks>
 /// <code>
-/// header | L1 table | for each 512 MiB of the disk: data clusters, L2 table | refcount blocks | refcount table
+/// header | for each 512 MiB of the disk: data clusters, L2 table | hole | tail: refcount blocks, refcount table, L1 table
 /// </code>
-/// Every refcount is 1, so the refcounts can be generated at the end. The header is written last; until then the file is not a valid image.
+/// The header is written last; until then the file is not a valid image. It depends only on where the tail starts, so a file whose length
+/// is predicted can be hashed while it is written. The hole makes up for clusters that were expected but not stored.
 /// </remarks>
-public sealed class Qcow2Writer
+/// <param name="file">An empty, seekable stream.</param>
+/// <param name="sizeBytes">The virtual size.</param>
+public sealed class Qcow2Writer(Stream file, long sizeBytes)
 {
     public const int ClusterBytes = 1 << ClusterBits;
 
-    private const int ClusterBits = 16, HeaderBytes = 104, RefcountOrder = 4, EntryBytes = 8;
+    private const int ClusterBits = 16, HeaderBytes = 104, RefcountOrder = 4, EntryBytes = 8, Sector = 512, PackBytes = 4 << 20;
     private const int TableEntries = ClusterBytes / EntryBytes, CountsPerBlock = ClusterBytes / 2;
 
-    private readonly Stream file;
-    private readonly long sizeBytes;
-    private readonly byte[] l1, l2 = new byte[ClusterBytes];
-    private long end, reached;
+    private readonly byte[] l1 = new byte[Clusters(L1Entries(sizeBytes) * EntryBytes) * ClusterBytes], l2 = new byte[ClusterBytes];
+
+    /// <summary>Compressed clusters are collected here, so that those in between, which must be aligned, cause no padding.</summary>
+    private readonly MemoryStream pack = new();
+    private readonly List<(long OffsetBytes, int Length)> packed = [];
+
+    /// <summary>The refcounts up to the last cluster with compressed data. All later ones are 1.</summary>
+    private readonly List<ushort> refcounts = [];
+    private IncrementalHash? hash;
+    private long end = ClusterBytes, reached, expectedTail;
     private int table = -1;
 
-    /// <param name="file">An empty, seekable stream.</param>
-    /// <param name="sizeBytes">The virtual size.</param>
-    public Qcow2Writer(Stream file, long sizeBytes)
-    {
-        (this.file, this.sizeBytes) = (file, sizeBytes);
-        l1 = new byte[Clusters(Math.Max(1, Clusters(Clusters(sizeBytes) * EntryBytes)) * EntryBytes) * ClusterBytes];
-        end = ClusterBytes + l1.Length;
-    }
+    public long SizeBytes => sizeBytes;
 
     /// <inheritdoc cref="Qcow2Extensions.IsIncrement"/>
     public bool IsIncrement { get; init; }
+
+    /// <summary>The header declares zstd, as <see cref="WriteCompressedAsync"/> requires.</summary>
+    public bool UsesZstd { get; init; }
+
+    /// <summary>The checksum of the finished file; null unless at least 90 % of what <see cref="Expect"/> announced was stored.</summary>
+    public byte[]? Sha256 { get; private set; }
 
     /// <summary>Restores the first cluster to what this writer produced, undoing <c>qemu-img rebase -u</c>.</summary>
     /// <remarks>
@@ -41,10 +50,26 @@ public sealed class Qcow2Writer
     /// </remarks>
     public static void RestoreHeader(Span<byte> cluster, bool isIncrement)
     {
+        var usesZstd = ((Qcow2Incompatible)cluster[79]).HasFlag(Qcow2Incompatible.CompressionType);
+        var length = usesZstd ? HeaderBytes + 8 : HeaderBytes;
         cluster[8..20].Clear();
-        cluster[HeaderBytes..].Clear();
-        BinaryPrimitives.WriteInt32BigEndian(cluster[100..], HeaderBytes);
-        BinaryPrimitives.WriteUInt32BigEndian(cluster[HeaderBytes..], isIncrement ? Qcow2Extensions.Increment : 0);
+        cluster[length..].Clear();
+        BinaryPrimitives.WriteInt32BigEndian(cluster[100..], length);
+        BinaryPrimitives.WriteUInt32BigEndian(cluster[length..], isIncrement ? Qcow2Extensions.Increment : 0);
+    }
+
+    /// <summary>Announces, before the first write, all ranges that may be written or zeroed, and starts the checksum.</summary>
+    public void Expect(IEnumerable<(long Start, long Length, bool IsZero)> ranges)
+    {
+        var (clusters, nextTable) = (1L, 0L);
+        foreach (var (start, length, isZero) in ranges)
+        {
+            var endTable = L1Entries(start + length);
+            clusters += (isZero ? 0 : Clusters(length)) + endTable - Math.Max(nextTable, start / ClusterBytes / TableEntries);
+            nextTable = endTable;
+        }
+        (expectedTail, hash) = (clusters, IncrementalHash.CreateHash(HashAlgorithmName.SHA256));
+        hash.AppendData(Header(expectedTail));
     }
 
     /// <param name="offsetBytes">The offset in the virtual disk. It must be cluster-aligned, and beyond all earlier writes.</param>
@@ -60,9 +85,7 @@ public sealed class Qcow2Writer
             {
                 Map(offsetBytes + at, Qcow2L2.Copied | (ulong)(end + at));
             }
-            file.Position = end;
-            await file.WriteAsync(part, stop);
-            end += Clusters(part.Length) * ClusterBytes;
+            await AppendAsync(part, stop);
             (offsetBytes, data) = (offsetBytes + part.Length, data[part.Length..]);
         }
     }
@@ -79,53 +102,83 @@ public sealed class Qcow2Writer
         }
     }
 
+    /// <param name="frame">One whole cluster as a zstd frame, which must be shorter than the cluster.</param>
+    /// <inheritdoc cref="WriteAsync"/>
+    public async Task WriteCompressedAsync(long offsetBytes, ReadOnlyMemory<byte> frame, CancellationToken stop)
+    {
+        Advance(offsetBytes, ClusterBytes);
+        await OpenTableAsync(offsetBytes, stop);
+        await (pack.Length + frame.Length > PackBytes ? ClosePackAsync(stop) : Task.CompletedTask);
+        pack.Write(frame.Span);
+        packed.Add((offsetBytes, frame.Length));
+    }
+
     /// <summary>Writes the remaining metadata and the header, which makes the file a valid image.</summary>
     public async Task FinishAsync(CancellationToken stop)
     {
         await CloseTableAsync(stop);
-        var used = end / ClusterBytes;
-        var (blocks, tables) = (0L, 0L);
-        // Iterate, because the refcount blocks and table need refcounts too.
-        while (blocks * CountsPerBlock < used + blocks + tables || tables * TableEntries < blocks)
+        using var started = hash;
+        var (used, counts) = (end / ClusterBytes, new byte[ClusterBytes]);
+        hash = used <= expectedTail && expectedTail - used <= used / 10 ? hash : null;
+        var tail = hash is null ? used : expectedTail;
+        for (; end < tail * ClusterBytes; end += ClusterBytes)
         {
-            blocks = Pieces(used + blocks + tables, CountsPerBlock);
+            hash!.AppendData(counts);
+        }
+
+        var (blocks, tables) = RefcountClusters(tail);
+        var (places, all) = (new byte[tables * ClusterBytes], tail + blocks + tables + Clusters(l1.Length));
+        for (var block = 0; block < blocks; block++)
+        {
+            for (var i = 0; i < CountsPerBlock; i++)
+            {
+                var at = ((long)block * CountsPerBlock) + i;
+                var count = at < refcounts.Count ? refcounts[(int)at] : at < used || (at >= tail && at < all) ? 1 : 0;
+                BinaryPrimitives.WriteUInt16BigEndian(counts.AsSpan(2 * i), (ushort)count);
+            }
+            BinaryPrimitives.WriteInt64BigEndian(places.AsSpan(block * EntryBytes), end);
+            await AppendAsync(counts, stop);
+        }
+        await AppendAsync(places, stop);
+        await AppendAsync(l1, stop);
+        file.Position = 0;
+        await file.WriteAsync(Header(tail), stop);
+        await file.FlushAsync(stop);
+        Sha256 = hash?.GetHashAndReset();
+    }
+
+    /// <param name="tail">The number of clusters before the tail.</param>
+    private (long Blocks, long Tables) RefcountClusters(long tail)
+    {
+        var (others, blocks, tables) = (tail + Clusters(l1.Length), 0L, 0L);
+        // Iterate, because the refcount blocks and table need refcounts too.
+        while (blocks * CountsPerBlock < others + blocks + tables)
+        {
+            blocks = Pieces(others + blocks + tables, CountsPerBlock);
             tables = Pieces(blocks, TableEntries);
         }
-        var (counts, places) = (new byte[ClusterBytes], new byte[tables * ClusterBytes]);
-        file.Position = end;
-        for (var block = 0L; block < blocks; block++)
-        {
-            var counted = (int)Math.Min(CountsPerBlock, used + blocks + tables - (block * CountsPerBlock));
-            counts.AsSpan().Clear();
-            for (var i = 0; i < counted; i++)
-            {
-                counts[(2 * i) + 1] = 1;
-            }
-            await file.WriteAsync(counts, stop);
-            BinaryPrimitives.WriteInt64BigEndian(places.AsSpan((int)block * EntryBytes), end + (block * ClusterBytes));
-        }
-        await file.WriteAsync(places, stop);
-        file.Position = ClusterBytes;
-        await file.WriteAsync(l1, stop);
-        file.Position = 0;
-        await file.WriteAsync(Header(end + (blocks * ClusterBytes), (int)tables), stop);
-        await file.FlushAsync(stop);
+        return (blocks, tables);
     }
 
     /// <summary>Builds the header; see <see cref="Qcow2Header"/> for the layout.</summary>
-    private byte[] Header(long refcountTable, int refcountTableClusters)
+    private byte[] Header(long tail)
     {
+        var (blocks, tables) = RefcountClusters(tail);
         var header = new byte[ClusterBytes];
         "QFI"u8.CopyTo(header);
         header[3] = 0xFB;
         BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(4), 3);
         BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(20), ClusterBits);
         BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(24), sizeBytes);
-        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(36), (int)Math.Max(1, Pieces(Clusters(sizeBytes), TableEntries)));
-        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(40), ClusterBytes);
-        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(48), refcountTable);
-        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(56), refcountTableClusters);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(36), (int)L1Entries(sizeBytes));
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(40), (tail + blocks + tables) * ClusterBytes);
+        BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(48), (tail + blocks) * ClusterBytes);
+        BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(56), (int)tables);
         BinaryPrimitives.WriteInt32BigEndian(header.AsSpan(96), RefcountOrder);
+        if (UsesZstd)
+        {
+            (header[79], header[HeaderBytes]) = ((byte)Qcow2Incompatible.CompressionType, (byte)Qcow2Compression.Zstd);
+        }
         RestoreHeader(header, IsIncrement);
         return header;
     }
@@ -159,12 +212,43 @@ public sealed class Qcow2Writer
         {
             return;
         }
+        await (packed.Count > 0 ? ClosePackAsync(stop) : Task.CompletedTask);
         BinaryPrimitives.WriteUInt64BigEndian(l1.AsSpan(table * EntryBytes), Qcow2L2.Copied | (ulong)end);
-        file.Position = end;
-        await file.WriteAsync(l2, stop);
+        await AppendAsync(l2, stop);
         l2.AsSpan().Clear();
-        end += ClusterBytes;
     }
+
+    private async Task ClosePackAsync(CancellationToken stop)
+    {
+        refcounts.AddRange(Enumerable.Repeat((ushort)1, (int)(end / ClusterBytes) - refcounts.Count));
+        refcounts.AddRange(new ushort[Clusters(pack.Length)]);
+        var at = end;
+        foreach (var (offsetBytes, length) in packed)
+        {
+            var last = at + length - 1;
+            Map(offsetBytes, Qcow2L2.Compressed | ((ulong)((last / Sector) - (at / Sector)) << (62 - (ClusterBits - 8))) | (ulong)at);
+            for (var cluster = at / ClusterBytes; cluster <= last / ClusterBytes; cluster++)
+            {
+                refcounts[(int)cluster]++;
+            }
+            at += length;
+        }
+        await AppendAsync(pack.GetBuffer().AsMemory(0, (int)pack.Length), stop);
+        pack.SetLength(0);
+        packed.Clear();
+    }
+
+    private async Task AppendAsync(ReadOnlyMemory<byte> bytes, CancellationToken stop)
+    {
+        file.Position = end;
+        await file.WriteAsync(bytes, stop);
+        var padding = (int)((Clusters(bytes.Length) * ClusterBytes) - bytes.Length);
+        hash?.AppendData(bytes.Span);
+        hash?.AppendData(new byte[padding]);
+        end += bytes.Length + padding;
+    }
+
+    private static long L1Entries(long bytes) => Math.Max(1, Pieces(Clusters(bytes), TableEntries));
 
     private static long Clusters(long bytes) => Pieces(bytes, ClusterBytes);
 

@@ -40,6 +40,9 @@ public sealed record MemberRecord(
     /// <summary>R45: the host can map a volume that grows beyond its nominal size.</summary>
     public bool MapsOversized { get; init; }
 
+    /// <summary>G7: the host renews a volume's write stamp. The same release introduced both capabilities, so they share a flag.</summary>
+    public bool StampsWrites => MapsOversized;
+
     private const uint OversizedFlag = 64;
     private const ushort Member = 1;
     private const ushort Closed = 2;

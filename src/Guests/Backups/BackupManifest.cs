@@ -44,12 +44,17 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The UUID of the disk's storage domain.</summary>
     public string? Domain { get; init; }
 
+    /// <summary>The version of a stopped disk's content, as in <see cref="TransferReply.Version"/>.</summary>
+    public string? ContentVersion { get; init; }
+
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)
     {
         await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
-        return Convert.ToHexStringLower(await SHA256.HashDataAsync(file, stop));
+        var hash = await SHA256.HashDataAsync(file, stop);
+        BulkFile.Evict(file.SafeFileHandle);
+        return Convert.ToHexStringLower(hash);
     }
 
     /// <summary>Whether a manifest next to the file marks it as an increment, and matches its checksum.</summary>

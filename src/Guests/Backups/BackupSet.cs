@@ -3,10 +3,59 @@ namespace OvirtSpm.Guests.Backups;
 /// <summary>Finds one disk's files in the backups that the user names, and verifies that they form an intact chain.</summary>
 static class BackupSet
 {
+    /// <summary>Opens a chain for an import, which must call <see cref="IImageFile.VerifyAsync"/> after its last read.</summary>
+    /// <inheritdoc cref="FindAsync"/>
+    public static async Task<(LayeredDisk Content, StoredBackup Newest)> OpenAsync(
+        IReadOnlyList<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+    {
+        // A full backup is read from start to end, so it can be hashed in the same pass.
+        if (Find(places, disk) is [var (file, manifest)] && await TryOpenAsync([file], open) is { } full)
+        {
+            if (full.SizeBytes == manifest.SizeBytes)
+            {
+                full.Expect(manifest.Sha256, Mismatch(file));
+                return (full, new(file, manifest));
+            }
+            full.Dispose();
+        }
+        var set = await FindAsync(places, disk, open, stop);
+        return (await LayeredDisk.OpenAsync(set.Select(one => one.File), open), new(set[^1].File, set[^1].Manifest));
+    }
+
+    /// <returns>Null if a file is missing, or its tables are damaged.</returns>
+    public static async Task<LayeredDisk?> TryOpenAsync(IEnumerable<string> files, Func<string, IImageFile> open)
+    {
+        try
+        {
+            return await LayeredDisk.OpenAsync(files, open);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     /// <param name="places">Directories or files, the full backup first.</param>
     /// <param name="disk">The disk's alias or image UUID, needed if the first directory contains several disks.</param>
     public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
         IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+    {
+        var set = Find(places, disk);
+        foreach (var (file, manifest) in set)
+        {
+            using var content = open(file);
+            if (!await manifest.DescribesAsync(content, stop))
+            {
+                throw Mismatch(file);
+            }
+        }
+        return set;
+    }
+
+    static Refusal Mismatch(string file) =>
+        Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
+
+    static List<(string File, BackupManifest Manifest)> Find(IEnumerable<string> places, string? disk)
     {
         List<(string File, BackupManifest Manifest)> set = [];
         foreach (var place in places)
@@ -21,14 +70,6 @@ static class BackupSet
                         + "List the backup that created that checkpoint directly before it.");
             }
             set.Add(next);
-        }
-        foreach (var (file, manifest) in set)
-        {
-            using var content = open(file);
-            if (!await manifest.DescribesAsync(content, stop))
-            {
-                throw Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
-            }
         }
         return set;
     }

@@ -3,6 +3,7 @@ using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
@@ -29,7 +30,7 @@ static class CommandPorts
         {
             using var source = await ImageSource.OpenAsync(raw, DiskFormat.Raw, ImageFile.Open(raw));
             await QemuTransfer.ConvertAsync(new UnixVolumeServer(), Scratch.Value, source, path, format, progress, stop);
-        });
+        }) { CreateFile = path => new BulkFile(path) };
 
     /// <summary>Measures the space that an image file would need as a volume, with oVirt's extent size.</summary>
     public static async Task<MeasureReply> MeasureAsync(ImageSource source, CancellationToken stop) => SizeRequirement.Of(

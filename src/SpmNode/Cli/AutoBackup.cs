@@ -19,6 +19,8 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
 
     public bool VerifiesChains { get; init; } = true;
 
+    public BackupWriter Writer { get; init; } = new();
+
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(GuestWork.Backup work, CancellationToken stop)
     {
@@ -99,7 +101,8 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
         var bases = plans.Where(one => one.Value.Checkpoint is not null)
             .ToDictionary(one => one.Key, one => one.Value.Checkpoint!.Manifest.Id);
-        using var folder = new BackupFolder(directory, work with { Guest = null, Disks = [.. plans.Keys], Bases = bases }, plans, host);
+        using var folder = new BackupFolder(directory, work with { Guest = null, Disks = [.. plans.Keys], Bases = bases }, plans, host)
+            { Writer = Writer, VerifiesChains = VerifiesChains };
         foreach (var file in await TerminalProgress.RunAsync("backup", asJson, progress => folder.FillAsync(url, null, progress, stop)))
         {
             written.Add(file);

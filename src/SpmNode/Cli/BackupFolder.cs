@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -31,6 +32,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
 
     /// <summary>Whether the backups that <c>--since</c> refers to are compared with their checksums.</summary>
     public bool VerifiesChains { get; init; } = true;
+
+    public BackupWriter Writer { get; init; } = new();
 
     public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
     {
@@ -100,7 +103,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
             {
                 var volume = await node.AskAsync(new GetVolumeRequest(export.Volume));
                 await AddAsync(volume, export, task.Task, plans?[export.Volume].Checkpoint, file => File.Exists(export.Socket)
-                    ? BackupCopy.WriteAsync(export, file, progress, stop)
+                    ? BackupCopy.WriteAsync(export, () => OpenBaseAsync(volume, export.Base), Writer, file, progress, stop)
                     : throw Refusal.Conflict($"{export.Socket} does not exist on this host. "
                         + $"Run the backup as root on the host of guest '{task.Guest.Name}'."), stop);
             }
@@ -137,20 +140,29 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
             await using var content = new RemoteDisk(TokenClient.OfUser(url), download, $"disk '{volume.Alias ?? disk}'");
             var chain = plans?[volume.Volume].Chain ?? [];
             var last = chain is [.., var newest] ? newest : null;
-            using var former = last is null ? null : new LayeredDisk();
-            foreach (var (file, _) in chain)
-            {
-                await former!.AddAsync(file, ImageFile.Open(file));
-            }
+            var isUnchanged = download.Version is not null && download.Version == last?.Manifest.ContentVersion;
+            using var former = last is null ? null : await LayeredDisk.OpenAsync(chain.Select(link => link.File), ImageFile.Open);
+            var source = new BackupSource(
+                content.SizeBytes, isUnchanged ? [new DiskRun(0, content.SizeBytes, false, Same: true)] : await content.RunsAsync(stop),
+                piece => content.ReadAsync(piece, stop), IsIncrement: last is not null, former, Compares: last is not null);
             await AddAsync(
                 volume, new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id),
-                $"{Guid.NewGuid()}", last, file => ComparedCopy.WriteAsync(content, former, file, progress, stop), stop);
+                $"{Guid.NewGuid()}", last, file => Writer.WriteAsync(source, file, progress, stop), stop, download.Version);
         }
         if (plans is null)
         {
             await Console.Error.WriteLineAsync(
                 "spm: this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
         }
+    }
+
+    /// <remarks>Only a verified chain is used, because a damaged table could hide data that the increment must erase.</remarks>
+    async Task<LayeredDisk?> OpenBaseAsync(VolumeReply volume, string? id)
+    {
+        var catalog = new BackupCatalog(directory, ImageFile.Open, [volume.Image]);
+        return VerifiesChains && catalog.All.Where(one => one.Manifest.Id == id).ToList() is [var only]
+            && only.Disk == catalog.DiskOf(volume) && catalog.ProblemOf(only) is null
+            ? await BackupSet.TryOpenAsync(catalog.ChainOf(only).Select(link => link.File), ImageFile.Open) : null;
     }
 
     async Task CheckBaseAsync(BackupCatalog catalog, List<StoredBackup> earlier, string? id, CancellationToken stop)
@@ -169,9 +181,10 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     }
 
     /// <param name="planned">The base of an automatic incremental backup.</param>
-    /// <param name="copy">Writes the backup file and returns the number of bytes read.</param>
+    /// <param name="copy">Writes the backup file.</param>
     async Task AddAsync(
-        VolumeReply volume, BackupExport disk, string id, StoredBackup? planned, Func<string, Task<long>> copy, CancellationToken stop)
+        VolumeReply volume, BackupExport disk, string id, StoredBackup? planned, Func<string, Task<WrittenBackup>> copy,
+        CancellationToken stop, string? version = null)
     {
         var name = string.Concat((disk.Alias ?? "disk").Take(60).Select(c => char.IsLetterOrDigit(c) || c is '-' ? c : '_'));
         var image = Guid.Parse(disk.Image).ToString()[..8];
@@ -188,11 +201,11 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         // A file without a manifest was left by a killed backup. One that appears later belongs to a concurrent backup, and stays.
         File.Delete(file);
         targets.Add(ExportTarget.At(file, replace: false));
-        var read = await copy(targets[^1].Path);
+        var (read, hash) = await copy(targets[^1].Path);
         var (plan, since) = (plans?[disk.Volume], disk.Base is null ? null : work.Since ?? planned!.Manifest.Checkpoint);
         var reason = plan is null || since is null ? plan?.WhyFull
+            : version is not null && version == planned!.Manifest.ContentVersion ? $"unchanged since '{since}'"
             : disk.Context is null ? $"compared with '{since}'" : $"changes since '{since}'";
-        var hash = await BackupManifest.HashAsync(targets[^1].Path, stop);
         written.Add((
             targets[^1],
             new BackupManifest(
@@ -201,7 +214,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 Number = plan?.Number, Host = host, FileBytes = new FileInfo(targets[^1].Path).Length,
                 After = [.. earlier.Take(BackupOrder.Recorded).Select(one => one.Manifest.Id)],
                 Series = earlier is [var newest, ..] ? newest.Series : $"{Guid.NewGuid()}", Volume = volume.Volume,
-                Format = volume.Format, Flat = volume.Flat, Domain = domain,
+                Format = volume.Format, Flat = volume.Flat, Domain = domain, ContentVersion = version,
             },
             new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, since, file, disk.SizeBytes, read, reason)));
     }

@@ -41,6 +41,9 @@ static class BackupVerbs
         Description = "do not read the earlier backups that an increment is based on",
     };
 
+    static readonly Option<bool> compress = new("--compress") { Description = "compress the backup's clusters with zstd" };
+    static readonly Option<string> speed = new("--speed") { Description = "maximum rate per second at which a disk is read, e.g. 100M" };
+
     public static IEnumerable<Command> Create() => [Backup(), Restore()];
 
     static Command Backup()
@@ -65,7 +68,7 @@ static class BackupVerbs
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
         {
             disks, guest, all, exclude, to, newDirectory, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce, socket,
-            on, url, json,
+            compress, speed, on, url, json,
         };
         command.SetAction(async (parsed, stop) =>
         {
@@ -77,6 +80,10 @@ static class BackupVerbs
             if (parsed.GetValue(exclude) is [_, ..] && !parsed.GetValue(all))
             {
                 throw Refusal.Invalid("--exclude needs --all.");
+            }
+            if (WriterOf(parsed) != new BackupWriter() && parsed.GetValue(serve))
+            {
+                throw Refusal.Invalid("--compress and --speed need --to; with --serve, the client copies the data.");
             }
             if (parsed.GetValue(auto))
             {
@@ -101,6 +108,10 @@ static class BackupVerbs
             parsed.GetValue(all) ? new DomainScope.Sequential(IncludesLocal: true) : DomainScope.Of(disks, guest)(parsed));
     }
 
+    static BackupWriter WriterOf(ParseResult parsed) =>
+        RunningGuest.SpeedOf(parsed, speed) is (0 or >= BackupWriter.LowestRate) and var rate
+            ? new(parsed.GetValue(compress), rate) : throw Refusal.Invalid("--speed must be at least 64K. Add a unit, as in 100M.");
+
     static Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
     {
         var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
@@ -114,7 +125,7 @@ static class BackupVerbs
             : new AutoBackup(CommonOptions.UrlOf(parsed, url), directory, kept, length, parsed.GetValue(json))
             {
                 Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
-                IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify),
+                IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed),
             }.RunAsync(work, stop);
     }
 
@@ -136,7 +147,7 @@ static class BackupVerbs
     {
         await using var node = TokenClient.OfUser(CommonOptions.UrlOf(parsed, url));
         await BackupDirectory.PrepareAsync(node, directory, marks: false, parsed.GetValue(newDirectory));
-        using var folder = new BackupFolder(directory, work) { VerifiesChains = !parsed.GetValue(skipVerify) };
+        using var folder = new BackupFolder(directory, work) { VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed) };
         var files = await TerminalProgress.RunAsync("backup", parsed.GetValue(json), progress => folder.FillAsync(CommonOptions.UrlOf(parsed, url), on, progress, stop));
         if (parsed.GetValue(json))
         {
@@ -176,19 +187,15 @@ static class BackupVerbs
             {
                 throw Refusal.Invalid("--checkpoint needs one existing backup directory, as it was given to 'spm volume backup --to'.");
             }
-            var set = await BackupSet.FindAsync(places, which, ImageFile.Open, stop);
-            using var content = new LayeredDisk();
-            foreach (var (file, _) in set)
-            {
-                await content.AddAsync(file, ImageFile.Open(file));
-            }
+            var (opened, newest) = await BackupSet.OpenAsync(places, which, ImageFile.Open, stop);
+            using var content = opened;
             var (path, address) = CommonOptions.Target(parsed, lun, url);
             var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));
             var target = DomainRoute.Current is { IsProvisional: true } ? null
                 : await RestoreTarget.ReadAsync(place, address, parsed.GetValue(wait));
-            var source = new ImageSource(set[^1].File, DiskFormat.Raw, content, content.SizeBytes);
+            var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);
             var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
-            var volume = await new DiskRestore(set[^1].Manifest, source, parsed.GetValue(alias), format, parsed.GetValue(json), stop)
+            var volume = await new DiskRestore(newest.Manifest, source, parsed.GetValue(alias), format, parsed.GetValue(json), stop)
                 .RunAsync(target, parsed.GetValue(inPlace));
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);

@@ -28,6 +28,10 @@ static class SpaceVerb
         var takeover = CommonOptions.Takeover();
         var state = new Option<string>("--state") { Description = "active, or closed to new disks, imports and incoming moves" };
         var discard = new Option<string>("--discard") { Description = "on or off: discard the space that deletions and merges free" };
+        var subclusters = new Option<string>("--subclusters")
+        {
+            Description = "on or off: give new overlays subclusters, so that a guest's first small writes copy less",
+        };
         var largest = new Option<string>("--max-disk-size") { Description = "largest virtual size of a disk: 8T (default) to 64T" };
         var io = new Option<int?>("--io-timeout") { Description = "I/O timeout in seconds; with --domain, while no node runs" };
         var watchdog = new Option<int?>("--watchdog-timeout")
@@ -36,7 +40,8 @@ static class SpaceVerb
         };
         var command = new Command("set", "Set the pool's state, its policies for space, UUID prefixes and takeover, or its timeouts.")
         {
-            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, state, discard, largest, io, watchdog,
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, state, discard, largest, subclusters,
+            io, watchdog,
         };
         command.SetAction(async (parsed, stop) =>
         {
@@ -46,13 +51,8 @@ static class SpaceVerb
                 RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
                 Takeover = parsed.GetValue(takeover),
                 State = parsed.GetValue(state)?.Trim().ToLowerInvariant(),
-                Discard = parsed.GetValue(discard)?.Trim().ToLowerInvariant() switch
-                {
-                    null => null,
-                    "on" => true,
-                    "off" => false,
-                    var other => throw Refusal.Invalid($"'{other}' is not a value of --discard; use on or off."),
-                },
+                Discard = Switch(parsed, discard),
+                Subclusters = Switch(parsed, subclusters),
                 MaxDiskBytes = parsed.GetValue(largest) is { } size ? Sizes.Parse(size) : null,
             };
             if (parsed.GetValue(io) is not null || parsed.GetValue(watchdog) is not null)
@@ -79,6 +79,14 @@ static class SpaceVerb
         return command.In(parsed => (parsed.GetValue(io) ?? parsed.GetValue(watchdog)) is null ? DomainScope.Home : DomainScope.Storage);
     }
 
+    static bool? Switch(ParseResult parsed, Option<string> option) => parsed.GetValue(option)?.Trim().ToLowerInvariant() switch
+    {
+        null => null,
+        "on" => true,
+        "off" => false,
+        var other => throw Refusal.Invalid($"'{other}' is not a value of {option.Name}; use on or off."),
+    };
+
     static string OnlyOffline(string? domain, SpaceRequest policies) =>
         policies != new SpaceRequest() ? throw Refusal.Invalid("nothing was changed: set timeouts and policies in separate commands.")
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
@@ -92,13 +100,15 @@ static class SpaceVerb
         try
         {
             var space = await pool.AskAsync(request);
-            if (space.State is not null || request is { Takeover: not "quick", State: null, Discard: null, MaxDiskBytes: null })
+            if ((space.Subclusters is not null || request.Subclusters is null)
+                && (space.State is not null || request is { Takeover: not "quick", State: null, Discard: null, MaxDiskBytes: null }))
             {
                 return space;
             }
         }
         catch (Refusal empty) when (request != new SpaceRequest()
-            && empty.Message.StartsWith("nothing to change", StringComparison.Ordinal))
+            && (empty.Message.StartsWith("nothing to change", StringComparison.Ordinal)
+                || empty.Message.StartsWith("no change was specified", StringComparison.Ordinal)))
         {
             // Fall through to the error about the SPM's release.
         }
@@ -129,6 +139,7 @@ static class SpaceVerb
             : $"the last {SizeText.Format(space.ReserveBytes)} are reserved for running guests; 'spm volume extend' can use half of that"],
         .. space.State == "closed" ? (string[][])[["state", "closed: accepts no new disks"]] : [],
         .. space.Discard == true ? (string[][])[["discard", "on: freed space is returned to the array"]] : [],
+        .. space.Subclusters == true ? (string[][])[["subclusters", "on for new overlays"]] : [],
         .. space.MaxDiskBytes is long largest and > DomainLimits.DefaultDiskLimitBytes
             ? (string[][])[["largest disk", SizeText.Format(largest)]] : [],
         .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by destructive commands"]] : [],

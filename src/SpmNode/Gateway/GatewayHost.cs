@@ -58,6 +58,7 @@ static class GatewayHost
             kestrel.Limits.MaxRequestBodySize = ApiServer.LargestRequestBytes;
         });
         // Shut down quickly: other hosts keep their connections open indefinitely, and retry an interrupted request.
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>, ConnectionBuffers>();
         builder.Services.AddRouting().Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
         var app = builder.Build();
         app.Use(new Audit(audit, history: null, TimeProvider.System).WatchAsync);

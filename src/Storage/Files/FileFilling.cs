@@ -17,10 +17,12 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         }
         var bytes = wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : FileSpace.MaxBytes(wanted.CapacityBytes);
         using var open = work.Space.OpenNew(wanted.Name, path, bytes);
-        var target = new ImageLayer(wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On);
+        var target = new ImageLayer(wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On)
+            { IsBlank = origin is not ImageOrigin.On };
         if (wanted.Format == VolumeFormat.Cow)
         {
-            var parent = origin is ImageOrigin.On { Parent: var below } ? new ParentName(below.Name, below.Slot!.Format) : null;
+            var parent = origin is ImageOrigin.On { Parent: var below }
+                ? new ParentName(below.Name, below.Slot!.Format, work.Rules.UsesSubclusters) : null;
             await imager.CreateCowAsync(wanted.Name, target.Segments, wanted.CapacityBytes, work.MayWrite, parent);
         }
         switch (origin)

@@ -56,6 +56,26 @@ sealed class FileSpace(IShare share, int sectorSize, Func<string, string> pathOf
         await file.Data.FlushAsync();
     }
 
+    public async Task<IReadOnlyList<DiskRun>?> RunsAsync(string volume, long sizeBytes)
+    {
+        try
+        {
+            return DiskRuns.Around(await Find(volume).File.DataAsync(), sizeBytes);
+        }
+        catch (IOException)
+        {
+            // The whole file is read instead, which reports any real failure.
+            return null;
+        }
+    }
+
+    /// <inheritdoc cref="IOpenFile.VersionAsync"/>
+    public async Task<string?> VersionAsync(string volume)
+    {
+        using var use = Open(volume, null, readOnly: true, 0);
+        return await use.File.VersionAsync();
+    }
+
     /// <summary>Sets the length of a file that is open for writing.</summary>
     public Task ResizeAsync(string volume, long sizeBytes) => Find(volume).File.ResizeAsync(sizeBytes);
 

@@ -117,6 +117,12 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume);
 
+    public override async Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        var files = await Task.WhenAll(chain.Select(volume => space.VersionAsync(volume.Name)));
+        return files.Contains(null) ? null : $"{term.Domain.Uuid} {string.Join(' ', files)}";
+    }
+
     public static ImageLayer LayerOf(VolumeInfo volume)
     {
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");

@@ -100,6 +100,9 @@ interface IVolumeDraft : IAsyncDisposable
     /// <summary>The path to write the contents to: a file or block device of the disk's size, or a directory.</summary>
     string Path { get; }
 
+    /// <summary>For a draft without an origin: whether everything that has not been written reads as zeros.</summary>
+    Task<bool> StartsBlankAsync() => Task.FromResult(true);
+
     /// <summary>Makes the volume visible atomically, replacing any volume with the same UUID.</summary>
     Task<StoredVolume> PublishAsync();
 

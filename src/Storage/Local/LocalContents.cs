@@ -1,6 +1,7 @@
 using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Storage.Local;
@@ -16,13 +17,14 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
     public async Task FillAsync(IVolumeDraft draft, VolumeNotes notes, ImageOrigin from, IProgress<double> progress, CancellationToken stop)
     {
         using var open = disks.Open(notes.Name, draft.Path, readOnly: false, notes.SizeBytes);
+        var target = open.Layer with { IsBlank = await draft.StartsBlankAsync() };
         switch (from)
         {
             case ImageOrigin.FileOf { Source: var file }:
-                await Imager.Transfer.ImportAsync(file, open.Layer, null, () => true, progress, stop);
+                await Imager.Transfer.ImportAsync(file, target, null, () => true, progress, stop);
                 break;
             case ImageOrigin.Sent { Upload: var upload }:
-                await using (var disk = await Imager.Transfer.OpenAsync(open.Layer, null, () => true, stop))
+                await using (var disk = await Imager.Transfer.OpenAsync(target, null, () => true, stop))
                 {
                     await upload.RunAsync(disk, () => true, progress, stop);
                 }
@@ -43,7 +45,8 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
     /// <param name="file">Receives a qcow2 image with the differences.</param>
     public Task ExportAsync(StoredVolume volume, StoredVolume since, Stream file, IProgress<double> progress, CancellationToken stop) => ReadAsync(volume, since, async (layer, data) =>
     {
-        await DifferenceImage.WriteAsync(file, layer.SizeBytes, layer.Runs!, (at, buffer) => data.ReadAsync(at, buffer).AsTask(), progress, stop);
+        await new DifferenceImage(new Qcow2Writer(file, layer.SizeBytes) { IsIncrement = true }, layer.Runs!)
+            .WriteAsync(piece => piece.ForDataAsync((at, buffer) => data.ReadAsync(at, buffer).AsTask()), progress, stop);
         return true;
     });
 

@@ -23,6 +23,9 @@ sealed class ThinDraft : IVolumeDraft
 
     public string Path => store.PathOf(name);
 
+    /// <remarks>An adopted pool may not zero new chunks, so the rest of a partly written chunk would show old data.</remarks>
+    public async Task<bool> StartsBlankAsync() => notes.IsWhole || await Lvm.ReportAsync("lvs", "zero", Path) is ["zero"];
+
     public async Task<StoredVolume> PublishAsync()
     {
         await EndTendingAsync();

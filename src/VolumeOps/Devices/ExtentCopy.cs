@@ -6,82 +6,76 @@ namespace OvirtSpm.VolumeOps.Devices;
 delegate Task ReadContent(long offsetBytes, Memory<byte> into);
 
 /// <summary>Copies a volume's bytes verbatim into target extents, and verifies them by reading them back.</summary>
-/// <remarks>R13: the fence is checked before each step of at most <see cref="PieceBytes"/>. Each write overlaps the next read.</remarks>
+/// <remarks>R13: the fence is checked before each write of at most <see cref="DiskPiece.MaxBytes"/>.</remarks>
 static class ExtentCopy
 {
-    public const int PieceBytes = 4 << 20;
+    const int HoleBytes = 64 << 10;
 
     /// <param name="source">Must supply as many bytes as <paramref name="target"/> holds.</param>
     /// <param name="mayContinue">The fence of the target's SPM. The source checks its own.</param>
-    /// <param name="done">
-    /// Receives the byte count of each step. The total is twice the length, because it includes the verification.
-    /// </param>
+    /// <param name="done">Receives the completed share, of which the verification is the second half.</param>
     /// <param name="isEmpty">The target already reads as zeros, so all-zero pieces are skipped and it stays sparse.</param>
+    /// <param name="runs">The ranges to copy or to zero; null copies everything.</param>
     /// <exception cref="Refusal">The term ended or the verification failed. The target must not be used.</exception>
     public static async Task RunAsync(
-        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<long> done,
-        CancellationToken stop, bool isEmpty = false)
+        string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<double> done,
+        CancellationToken stop, bool isEmpty = false, IReadOnlyList<DiskRun>? runs = null)
     {
-        var pieces = Pieces(target);
-        var written = new byte[pieces.Count][];
-        var (buffer, next) = (new byte[PieceBytes], new byte[PieceBytes]);
-        var reading = Ahead(0, buffer);
-        try
+        var table = new SegmentTable(target, 0, 0);
+        runs = [.. (runs ?? [new(0, table.AllocatedBytes, Zero: false)]).Where(run => !(run.Zero && isEmpty))];
+        var (digests, doneBytes, allBytes) = (new Queue<byte[]>(), 0L, 2 * runs.Sum(run => run.Length));
+        await CopyPipeline.RunAsync(runs, async piece =>
         {
-            foreach (var (index, piece) in pieces.Index())
+            // A remote source needs a connection for each concurrent read.
+            foreach (var (run, into) in piece.Parts().Where(part => !part.Run.Zero))
             {
-                await reading;
-                reading = Ahead(index + 1, next);
-                Check(name, mayContinue, stop);
-                written[index] = await WriteAsync(piece, Part(buffer, piece), isEmpty);
-                done(piece.LengthBytes);
-                (buffer, next) = (next, buffer);
+                await source(run.Start, into);
             }
-        }
-        finally
+        }, async piece =>
         {
-            // Wait for the read-ahead, which may still be filling its buffer.
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-        foreach (var device in pieces.Select(piece => piece.To).Distinct())
+            digests.Enqueue(Digest(piece.Data));
+            foreach (var (run, data) in piece.WithoutZeros(isEmpty ? HoleBytes : DiskPiece.MaxBytes).Parts())
+            {
+                await (run.Zero && isEmpty ? Task.CompletedTask : WriteAsync(run, data));
+            }
+            Report(piece);
+        }, stop);
+
+        foreach (var device in table.Devices)
         {
             await device.FlushAsync();
         }
-        foreach (var (index, piece) in pieces.Index())
+        var copy = new VolumeImage(table);
+        await CopyPipeline.RunAsync(runs, piece => piece.ForDataAsync((at, into) => copy.ReadAsync(at, into).AsTask()), piece =>
         {
             Check(name, mayContinue, stop);
-            await piece.To.ReadAsync(piece.ToBytes, Part(buffer, piece));
-            if (!Digest(Part(buffer, piece)).AsSpan().SequenceEqual(written[index]))
+            if (!Digest(piece.Data).AsSpan().SequenceEqual(digests.Dequeue()))
             {
-                throw Refusal.Damaged(
-                    $"volume {name} was not moved: the data read back from {piece.To.Name} at byte {piece.ToBytes} differs from what was " +
-                    "written. Check that device; the volume stays where it was.");
+                var place = table.FirstPiece(piece.Runs[0].Start, piece.Runs[0].Length);
+                throw Refusal.Damaged($"volume {name} was not moved: the data read back from {place.Device.Name} at byte "
+                    + $"{place.DeviceOffsetBytes} differs from what was written. Check that device; the volume stays where it was.");
             }
-            done(piece.LengthBytes);
-        }
+            Report(piece);
+            return Task.CompletedTask;
+        }, stop);
 
-        Task Ahead(int index, byte[] into) => index < pieces.Count ? source(pieces[index].OffsetBytes, Part(into, pieces[index])) : Task.CompletedTask;
-    }
+        void Report(DiskPiece piece) => done((double)(doneBytes += piece.Runs.Sum(run => run.Length)) / allBytes);
 
-    /// <returns>The digest that the verification expects.</returns>
-    static async Task<byte[]> WriteAsync(Piece piece, Memory<byte> bytes, bool isEmpty)
-    {
-        var digest = Digest(bytes);
-        if (digest.Length > 0)
+        async Task WriteAsync(DiskRun run, Memory<byte> data)
         {
-            await piece.To.WriteAsync(piece.ToBytes, bytes);
+            for (var at = 0L; at < run.Length;)
+            {
+                var to = table.FirstPiece(run.Start + at, Math.Min(DiskPiece.MaxBytes, run.Length - at));
+                Check(name, mayContinue, stop);
+                await (run.Zero ? to.Device.ZeroAsync(to.DeviceOffsetBytes, to.LengthBytes, mayPunch: false)
+                    : to.Device.WriteAsync(to.DeviceOffsetBytes, data.Slice((int)at, (int)to.LengthBytes)));
+                at += to.LengthBytes;
+            }
         }
-        else if (!isEmpty)
-        {
-            await piece.To.ZeroAsync(piece.ToBytes, bytes.Length, mayPunch: false);
-        }
-        return digest;
     }
 
     /// <summary>The SHA-256 hash of the bytes, or an empty array if they are all zero.</summary>
     static byte[] Digest(ReadOnlyMemory<byte> bytes) => bytes.Span.IndexOfAnyExcept((byte)0) < 0 ? [] : SHA256.HashData(bytes.Span);
-
-    static Memory<byte> Part(byte[] buffer, Piece piece) => buffer.AsMemory(0, (int)piece.LengthBytes);
 
     static void Check(string name, Func<bool> mayContinue, CancellationToken stop)
     {
@@ -92,21 +86,4 @@ static class ExtentCopy
                 $"this host stopped being SPM while volume {name} was being copied. The volume stays where it was; try again.");
         }
     }
-
-    static List<Piece> Pieces(IReadOnlyList<VolumeSegment> target)
-    {
-        var (pieces, offset) = (new List<Piece>(), 0L);
-        foreach (var segment in target)
-        {
-            for (var done = 0L; done < segment.LengthBytes; done += PieceBytes)
-            {
-                var length = Math.Min(PieceBytes, segment.LengthBytes - done);
-                pieces.Add(new(offset, segment.Device, segment.DeviceOffsetBytes + done, length));
-                offset += length;
-            }
-        }
-        return pieces;
-    }
-
-    sealed record Piece(long OffsetBytes, IDataDevice To, long ToBytes, long LengthBytes);
 }

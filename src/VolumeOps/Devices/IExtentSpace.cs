@@ -10,4 +10,7 @@ interface IExtentSpace
 
     /// <summary>Keeps a volume's underlying storage open until the result is disposed; null if there is no need to.</summary>
     IDisposable? Open(string volume) => null;
+
+    /// <summary>Maps the data and holes of an open volume; null if the storage does not know them.</summary>
+    Task<IReadOnlyList<DiskRun>?> RunsAsync(string volume, long sizeBytes) => Task.FromResult<IReadOnlyList<DiskRun>?>(null);
 }

@@ -20,4 +20,7 @@ interface IOpenFile : IDisposable
 
     /// <summary>Completes when all issued writes have completed.</summary>
     Task WhenWritesReturnedAsync();
+
+    /// <summary>A value that every write to the file changes; null if the file system provides none.</summary>
+    Task<string?> VersionAsync() => Task.FromResult<string?>(null);
 }

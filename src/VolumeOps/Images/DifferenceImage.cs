@@ -2,43 +2,45 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Writes the changes since an earlier state of a disk as a qcow2 overlay for a copy of that state.</summary>
-static class DifferenceImage
+/// <summary>Writes a disk as a qcow2 image: all of its data, or only the changes since an earlier state.</summary>
+/// <param name="runs">Runs that cover the whole disk in order, without gaps.</param>
+sealed class DifferenceImage(Qcow2Writer image, IReadOnlyList<DiskRun> runs)
 {
-    const int PieceBytes = 4 << 20;
+    const int Cluster = Qcow2Writer.ClusterBytes;
 
-    /// <param name="file">An empty, seekable stream.</param>
-    /// <param name="runs">Runs that cover the whole disk in order, without gaps.</param>
+    byte[]? before;
+
+    /// <summary>The earlier state, if it is available. Zeros are then recorded only where it has data.</summary>
+    public IImageFile? Former { get; init; }
+
+    /// <summary>The runs do not show what has changed, so their data is compared with <see cref="Former"/>.</summary>
+    public bool Compares { get; init; }
+
+    /// <summary>Stores clusters that contain data.</summary>
+    public Func<long, ReadOnlyMemory<byte>, CancellationToken, Task> Store { get; init; } = image.WriteAsync;
+
+    /// <summary>The cluster-aligned runs that may be stored.</summary>
+    public IEnumerable<DiskRun> Changes => DiskRuns.Merge(OnClusters(DiskRuns.Merge(runs), image.SizeBytes)
+        .SelectMany(run => run.Same ? [] : run.Zero ? Erased(run) : [run]));
+
     /// <param name="read">Reads the disk. Unchanged data is read only from clusters that contain a boundary between runs.</param>
-    /// <param name="isIncrement">False where the former state is an empty disk.</param>
-    public static async Task WriteAsync(
-        Stream file, long sizeBytes, IReadOnlyList<DiskRun> runs, Func<long, Memory<byte>, Task> read, IProgress<double> progress,
-        CancellationToken stop, bool isIncrement = true)
+    public async Task WriteAsync(PieceStep read, IProgress<double> progress, CancellationToken stop)
     {
-        var image = new Qcow2Writer(file, sizeBytes) { IsIncrement = isIncrement };
-        var buffer = new byte[PieceBytes];
-        foreach (var run in OnClusters(runs, sizeBytes).Where(run => !run.Same))
+        await CopyPipeline.RunAsync(Changes, read, async piece =>
         {
-            if (run.Zero)
+            foreach (var (run, data) in piece.Parts())
             {
-                await image.ZeroAsync(run.Start, run.Length, stop);
-                continue;
+                await (run.Zero ? image.ZeroAsync(run.Start, run.Length, stop)
+                    : Compares ? CompareAsync(run.Start, data, stop) : StoreAsync(run.Start, data, stop));
             }
-            for (var at = run.Start; at < run.Start + run.Length; at += PieceBytes)
-            {
-                stop.ThrowIfCancellationRequested();
-                var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, run.Start + run.Length - at));
-                await read(at, piece);
-                await WriteAsync(image, at, piece, stop);
-                progress.Report((double)(at + piece.Length) / sizeBytes);
-            }
-        }
+            progress.Report((double)piece.End / image.SizeBytes);
+        }, stop);
         await image.FinishAsync(stop);
         progress.Report(1);
     }
 
     /// <summary>Aligns the runs to clusters. The overlay stores whole clusters, so one in which two runs meet is treated as data.</summary>
-    internal static IEnumerable<DiskRun> OnClusters(IReadOnlyList<DiskRun> runs, long sizeBytes)
+    static IEnumerable<DiskRun> OnClusters(IEnumerable<DiskRun> runs, long sizeBytes)
     {
         const int cluster = Qcow2Writer.ClusterBytes;
         var emitted = 0L;
@@ -59,11 +61,47 @@ static class DifferenceImage
         }
     }
 
-    static async Task WriteAsync(Qcow2Writer image, long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
+    /// <summary>The clusters of a zero run in which the earlier state may have had data.</summary>
+    IEnumerable<DiskRun> Erased(DiskRun zeros)
     {
-        foreach (var (offset, bytes, isZero) in ZeroRuns.Split(data, offsetBytes, Qcow2Writer.ClusterBytes))
+        for (var at = zeros.Start; image.IsIncrement && at < Math.Min(zeros.End, Former?.SizeBytes ?? long.MaxValue);)
         {
-            await (isZero ? image.ZeroAsync(offset, bytes.Length, stop) : image.WriteAsync(offset, bytes, stop));
+            var (isData, end) = Former?.RunAt(at) ?? (true, zeros.End);
+            if (isData)
+            {
+                (at, end) = (at / Cluster * Cluster, Math.Min(CowSizes.RoundUp(end, Cluster), zeros.End));
+                yield return new DiskRun(at, end - at, Zero: true);
+            }
+            at = end;
+        }
+    }
+
+    async Task CompareAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
+    {
+        // The disk may have grown since the earlier state.
+        var known = (int)Math.Clamp(Former!.SizeBytes - offsetBytes, 0, data.Length);
+        before ??= new byte[DiskPiece.MaxBytes];
+        await Former.ReadAsync(offsetBytes, before.AsMemory(0, known));
+        before.AsSpan(known..data.Length).Clear();
+        var changed = 0;
+        for (var at = 0; at < data.Length; at += Cluster)
+        {
+            var end = Math.Min(at + Cluster, data.Length);
+            if (data.Span[at..end].SequenceEqual(before.AsSpan(at..end)))
+            {
+                await StoreAsync(offsetBytes + changed, data[changed..at], stop);
+                changed = end;
+            }
+        }
+        await StoreAsync(offsetBytes + changed, data[changed..], stop);
+    }
+
+    async Task StoreAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop)
+    {
+        foreach (var (offset, bytes, isZero) in ZeroRuns.Split(data, offsetBytes, Cluster))
+        {
+            await (!isZero ? Store(offset, bytes, stop)
+                : image.IsIncrement ? image.ZeroAsync(offset, bytes.Length, stop) : Task.CompletedTask);
         }
     }
 }

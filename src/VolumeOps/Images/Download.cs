@@ -8,6 +8,9 @@ sealed class Download(TimeSpan idleLimit, TimeProvider clock)
     /// <summary>An earlier state of the disk that the client already has; null for a full download.</summary>
     public string? Since { get; init; }
 
+    /// <inheritdoc cref="TransferReply.Version"/>
+    public string? Version { get; set; }
+
     public Task Opened => session.Opened;
 
     public long SizeBytes { get; private set; }

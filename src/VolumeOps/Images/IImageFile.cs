@@ -17,4 +17,8 @@ public interface IImageFile : IImageArea, IDisposable
 
     /// <summary>A version stamp that changes when the contents change; null if none is available.</summary>
     string? Edition => null;
+
+    /// <summary>Completes a checksum that is computed while the image is read. Until then, the data must not become usable.</summary>
+    /// <exception cref="Refusal">The checksum does not match.</exception>
+    Task VerifyAsync() => Task.CompletedTask;
 }

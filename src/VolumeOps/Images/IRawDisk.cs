@@ -6,6 +6,9 @@ interface IRawDisk : IAsyncDisposable
 {
     long SizeBytes { get; }
 
+    /// <inheritdoc cref="ImageLayer.IsBlank"/>
+    bool IsBlank => false;
+
     Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop);
 
     Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop);
@@ -21,4 +24,7 @@ interface IRawDisk : IAsyncDisposable
 
 /// <param name="Zero">The run is known to read as zeros without reading it. Unknown ranges count as data.</param>
 /// <param name="Same">The run is unchanged since the earlier state that was specified when the disk was opened.</param>
-readonly record struct DiskRun(long Start, long Length, bool Zero, bool Same = false);
+readonly record struct DiskRun(long Start, long Length, bool Zero, bool Same = false)
+{
+    public long End => Start + Length;
+}

@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Text;
+
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Exports, downloads or measures the contents of a volume's chain, while keeping writers out.</summary>
@@ -25,9 +28,15 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
     public Task<VolumeReply> DownloadAsync(string reference, Download download, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop) => download.Since is not null ? throw WholeOnly : OnChainAsync(reference, async chain =>
     {
         await using var disk = await imager.Transfer.OpenAsync([.. chain.Select(work.Layer)], stop);
+        download.Version = await VersionAsync([.. chain.Select(layer => work.Find(layer.Name))]);
         await download.RunAsync(disk, disk.SizeBytes, work.MayWrite, stop);
         return describe(chain[0]);
     });
+
+    /// <remarks>The SPM's own changes show in the slots: a merge raises the generation, and a resize the capacity.</remarks>
+    async Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain) => await work.VersionAsync(chain) is not { } stored ? null
+        : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', chain
+            .Select(layer => $"{layer.Name} {layer.Slot!.Generation} {layer.Slot.CapacityBytes} {layer.Slot.Format}").Append(stored)))));
 
     /// <summary>
     /// R10: unless the volume is immutable, an activation map entry keeps writers out, so that the action reads a consistent disk.

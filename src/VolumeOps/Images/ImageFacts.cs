@@ -49,6 +49,8 @@ sealed class ImageFacts(ImageWork work)
                 $"the description does not fit in the volume's slot ({Explanation.Of(error, "")}). " +
                 $"It must be one line of at most {VolumeSlot.MaximumDescriptionCharacters} characters.");
         }
+        // An interrupted merge may have written to the volume without raising its generation.
+        await (legality is VolumeLegality.Legal ? work.RenewVersionAsync(volume) : Task.CompletedTask);
         if (legality is VolumeLegality.Legal && volume.Has(VolumeProblemKind.HalfMerged))
         {
             await work.MarkPartAsync(volume, null);

@@ -10,4 +10,7 @@ sealed record ImageLayer(string Volume, VolumeFormat Format, long SizeBytes, IRe
 {
     /// <summary>For a raw volume that is only read: its data and zero runs, ordered and contiguous; null if unknown.</summary>
     public IReadOnlyList<DiskRun>? Runs { get; init; }
+
+    /// <summary>For a new volume: whatever has not been written reads as zeros. This is never true of a raw volume on a LUN.</summary>
+    public bool IsBlank { get; init; }
 }

@@ -36,6 +36,13 @@ sealed record ImageSource(string Name, DiskFormat Format, IImageFile File, long 
         }
     }
 
+    /// <summary>Like <see cref="RequireUnchanged"/>, and also completes the image's checksum, if it has one.</summary>
+    public async Task RequireIntactAsync()
+    {
+        await File.VerifyAsync();
+        RequireUnchanged();
+    }
+
     public static string Word(DiskFormat format) => format.ToString().ToLowerInvariant();
 
     public void Dispose() => File.Dispose();

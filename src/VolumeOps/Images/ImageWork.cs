@@ -49,6 +49,13 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
 
     public abstract ImageLayer Layer(VolumeInfo volume);
 
+    /// <summary>G8: describes a chain that no host can write at the moment. Equal descriptions prove equal contents.</summary>
+    /// <returns>Null if the storage offers no such proof.</returns>
+    public virtual Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain) => Task.FromResult<string?>(null);
+
+    /// <summary>Changes the <see cref="VersionAsync"/> of a held volume, where writing to it does not.</summary>
+    public virtual Task RenewVersionAsync(VolumeInfo volume) => Task.CompletedTask;
+
     /// <exception cref="Refusal">Another program has put an overlay on the volume, and that overlay has the newer data.</exception>
     public virtual Task RefuseCoveredAsync(VolumeInfo volume) => Task.CompletedTask;
 

@@ -6,6 +6,9 @@ sealed record MovedVolume(Guid Uuid, long AllocatedBytes, VolumeSlot Slot)
     /// <summary>The unit that file domains use in place of an extent size.</summary>
     public const long FileUnitBytes = 4096;
 
+    /// <inheritdoc cref="DepartingVolumeReply.Data"/>
+    public IReadOnlyList<RangeReply>? Data { get; init; }
+
     public string Name => Uuid.ToString();
 
     /// <exception cref="Refusal">The volume has no valid slot.</exception>

@@ -13,7 +13,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
 
     readonly DiskSession<IRawDisk> session = new("an upload", idleLimit, clock);
     readonly Lock gate = new();
-    readonly Coverage coverage = new(sizeBytes);
+    readonly Coverage coverage = new(sizeBytes), written = new(sizeBytes);
     IProgress<double> reporter = new Progress<double>();
 
     public long SizeBytes => sizeBytes;
@@ -42,10 +42,30 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     }
 
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
-        ChangeAsync(offsetBytes, data.Length, to => to.WriteAsync(offsetBytes, data, stop));
+        ChangeAsync(offsetBytes, data.Length, to =>
+        {
+            lock (gate)
+            {
+                // The range is recorded first, because a failed write may have changed it too.
+                written.Add(offsetBytes, data.Length);
+            }
+            return to.WriteAsync(offsetBytes, data, stop);
+        });
 
     public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) =>
-        ChangeAsync(offsetBytes, lengthBytes, to => to.ZeroAsync(offsetBytes, lengthBytes, stop));
+        ChangeAsync(offsetBytes, lengthBytes, async to =>
+        {
+            List<(long, long)> ranges;
+            lock (gate)
+            {
+                // Zeroing the rest of a blank image would only allocate its tables or fill its holes.
+                ranges = to.IsBlank ? written.Within(offsetBytes, lengthBytes) : [(offsetBytes, lengthBytes)];
+            }
+            foreach (var (offset, length) in ranges)
+            {
+                await to.ZeroAsync(offset, length, stop);
+            }
+        });
 
     public Task FlushAsync(CancellationToken stop) => ChangeAsync(0, 0, to => to.FlushAsync(stop));
 

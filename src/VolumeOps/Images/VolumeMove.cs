@@ -183,15 +183,21 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
     {
         await target.RequireSpaceAsync(leaving.Volumes);
         using var kept = leaving.Template is { } template ? await BringTemplateAsync(template, stop) : null;
-        var (done, all) = (0L, 2 * leaving.Volumes.Sum(volume => volume.AllocatedBytes));
+        var (done, all) = (0L, leaving.Volumes.Sum(volume => volume.AllocatedBytes));
         try
         {
             foreach (var volume in leaving.Volumes.Reverse())
             {
                 var labeled = volume with { Slot = volume.Slot.WithDeparture(leaving.Departure) };
-                await target.ReceiveAsync(source.Domain, labeled, (segments, ended) => ExtentCopy.RunAsync(
-                    volume.Name, (offset, into) => ReadAsync(leaving, volume, offset, into), target.Segments(volume.Name, segments), target.Holds,
-                    bytes => progress.Report(Math.Min(1, (double)(done += bytes) / all)), ended, target.BeginsEmpty), stop);
+                await target.ReceiveAsync(source.Domain, labeled, async (segments, ended) =>
+                {
+                    var (from, to) = (new LeavingVolume(leaving, volume, ended), target.Segments(volume.Name, segments));
+                    await ExtentCopy.RunAsync(
+                        volume.Name, (offset, into) => from.ReadAsync(offset, into).AsTask(), to, target.Holds,
+                        share => progress.Report((done + share * volume.AllocatedBytes) / all), ended, target.BeginsEmpty,
+                        await from.RunsAsync(to.Sum(segment => segment.LengthBytes)));
+                }, stop);
+                done += volume.AllocatedBytes;
             }
         }
         catch when (target.Holds())
@@ -199,16 +205,5 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             await target.RollBackAsync(source.Domain, leaving.Volumes);
             throw;
         }
-    }
-
-    /// <summary>Pads with zeros beyond the end of the source volume, because the target may allocate in larger units.</summary>
-    static async Task ReadAsync(ILeavingChain leaving, MovedVolume volume, long offsetBytes, Memory<byte> into)
-    {
-        var there = (int)Math.Clamp(volume.AllocatedBytes - offsetBytes, 0, into.Length);
-        if (there > 0)
-        {
-            await leaving.ReadAsync(volume.Uuid, offsetBytes, into[..there]);
-        }
-        into[there..].Span.Clear();
     }
 }

@@ -45,7 +45,7 @@ public sealed class RemoteTransferTests
             {
                 System.IO.File.Copy(raw, to);
                 return Task.CompletedTask;
-            }).ExportAsync("v", path, DiskFormat.Qcow2, new Told(_ => { }), CancellationToken.None);
+            }).ExportAsync("v", path, DiskFormat.Vpc, new Told(_ => { }), CancellationToken.None);
             Assert.Equal(node.Disks.Disk.Bytes, await System.IO.File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken));
             Assert.Equal([path], Directory.GetFiles(folder.FullName));
 
@@ -70,10 +70,11 @@ public sealed class RemoteTransferTests
             return ScriptedNode.Volume;
         });
         using var stop = new CancellationTokenSource();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => node.Remote(new MemoryDisk(Size) { Runs = [new(0, 1000, false), new(1000, Size - 1000, false)] })
+        var fragmented = new MemoryDisk(Size) { Runs = [.. Enumerable.Range(0, 1024).Select(at => new DiskRun(at << 10, 1024, false))] };
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => node.Remote(fragmented)
             .ImportAsync(request, File(), new Told(_ => stop.Cancel()), stop.Token));
         Assert.Equal("cancelled", node.Tasks.Board.Find("in")!.State);
-        Assert.Equal(1000, node.Disks.Incoming.Progress.ReceivedBytes);
+        Assert.InRange(node.Disks.Incoming.Progress.ReceivedBytes, 1, Size / 2);
     }
 
     /// Half of it would be old, half new.

@@ -36,6 +36,34 @@ public sealed class TransferApiTests
         Assert.Equal(HttpStatusCode.Conflict, await served.PutAsync(0, content.AsMemory(0, 10)));
     }
 
+    [Theory]
+    [InlineData(false, new byte[] { 1, 0, 0, 0, 0, 4, 0xEE })]
+    [InlineData(true, new byte[] { 1, 0, 0xEE, 0xEE, 0, 4, 0xEE })]
+    public async Task Several_ranges_share_a_request_and_a_blank_image_is_zeroed_only_where_it_was_written(bool isBlank, byte[] expected)
+    {
+        await using var served = await StartAsync();
+        served.Disk.IsBlank = isBlank;
+
+        using var put = await served.Http.PutAsync("v1/transfers/in/content?ranges=0-1,z2-3,4-5", new ByteArrayContent([1, 2, 3, 4]));
+        await served.PatchAsync("""{"op":"zero","offset":1,"size":4}""");
+
+        Assert.Equal(expected, served.Disk.Bytes[..7]);
+        Assert.Equal(6, (await served.StatusAsync()).ReceivedBytes);
+        Assert.Equal([1, 4, 0xEE], await served.Http.GetByteArrayAsync("v1/transfers/out/content?ranges=0-0,5-6"));
+    }
+
+    [Fact]
+    public async Task Malformed_ranges_write_nothing()
+    {
+        await using var served = await StartAsync();
+        foreach (var ranges in (string[])["", "z", "0-2", "1-0", "-1-0", "5-5,4-4", "0-1,", $"0-1,z2-{Size}", $"0-{long.MaxValue}"])
+        {
+            using var put = await served.Http.PutAsync($"v1/transfers/in/content?ranges={ranges}", new ByteArrayContent([1, 2]));
+            Assert.Equal((ranges, HttpStatusCode.BadRequest), (ranges, put.StatusCode));
+        }
+        Assert.Equal(-1, served.Disk.Bytes.AsSpan().IndexOfAnyExcept((byte)0xEE));
+    }
+
     [Fact]
     public async Task More_than_was_announced_is_refused_and_nothing_of_it_is_written()
     {

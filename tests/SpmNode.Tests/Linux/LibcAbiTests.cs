@@ -41,7 +41,8 @@ public class LibcAbiTests
             SAY("SIGEV_SIGNAL", SIGEV_SIGNAL); SAY("SIGKILL", SIGKILL); SAY("TIMER_ABSTIME", TIMER_ABSTIME);
             SAY("statx.size", sizeof(struct statx)); SAY("statx.mode", offsetof(struct statx, stx_mode));
             SAY("statx.length", offsetof(struct statx, stx_size)); SAY("statx.major", offsetof(struct statx, stx_rdev_major));
-            SAY("statx.minor", offsetof(struct statx, stx_rdev_minor));
+            SAY("statx.minor", offsetof(struct statx, stx_rdev_minor)); SAY("POSIX_FADV_DONTNEED", POSIX_FADV_DONTNEED);
+            SAY("statx.mtime", offsetof(struct statx, stx_mtime)); SAY("statx.mtime_ns", offsetof(struct statx, stx_mtime.tv_nsec));
             SAY("O_RDONLY", O_RDONLY); SAY("O_RDWR", O_RDWR); SAY("O_DIRECT", O_DIRECT); SAY("O_CLOEXEC", O_CLOEXEC); SAY("O_EXCL", O_EXCL);
             SAY("F_OFD_GETLK", F_OFD_GETLK); SAY("F_OFD_SETLK", F_OFD_SETLK); SAY("F_SETPIPE_SZ", F_SETPIPE_SZ);
             SAY("F_RDLCK", F_RDLCK); SAY("F_WRLCK", F_WRLCK); SAY("F_UNLCK", F_UNLCK); SAY("SEEK_SET", SEEK_SET);
@@ -101,6 +102,9 @@ public class LibcAbiTests
             ["F_OFD_GETLK"] = Libc.F_OFD_GETLK, ["F_OFD_SETLK"] = Libc.F_OFD_SETLK, ["F_SETPIPE_SZ"] = Libc.F_SETPIPE_SZ,
             ["F_RDLCK"] = (ulong)Libc.F_RDLCK, ["F_WRLCK"] = (ulong)Libc.F_WRLCK, ["F_UNLCK"] = (ulong)Libc.F_UNLCK, ["SEEK_SET"] = (ulong)Libc.SEEK_SET,
             ["SEEK_DATA"] = Libc.SEEK_DATA, ["SEEK_HOLE"] = Libc.SEEK_HOLE, ["ENXIO"] = Errno.ENXIO,
+            ["POSIX_FADV_DONTNEED"] = Libc.POSIX_FADV_DONTNEED,
+            ["statx.mtime"] = (ulong)Marshal.OffsetOf<FileStatus>(nameof(FileStatus.ModifiedSeconds)),
+            ["statx.mtime_ns"] = (ulong)Marshal.OffsetOf<FileStatus>(nameof(FileStatus.ModifiedNanoseconds)),
             ["MADV_HUGEPAGE"] = Libc.MADV_HUGEPAGE, ["RWF_DSYNC"] = Libc.RWF_DSYNC, ["FALLOC_FL_KEEP_SIZE"] = Libc.FALLOC_FL_KEEP_SIZE,
             ["FALLOC_FL_PUNCH_HOLE"] = Libc.FALLOC_FL_PUNCH_HOLE, ["FALLOC_FL_ZERO_RANGE"] = Libc.FALLOC_FL_ZERO_RANGE,
             ["BLKSSZGET"] = Libc.BLKSSZGET, ["BLKDISCARD"] = Libc.BLKDISCARD, ["BLKZEROOUT"] = Libc.BLKZEROOUT, ["BLKGETSIZE64"] = Libc.BLKGETSIZE64,

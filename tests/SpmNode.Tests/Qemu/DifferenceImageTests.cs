@@ -38,12 +38,12 @@ public sealed class DifferenceImageTests
             }
             var read = new bool[size / Block];
             var file = new MemoryStream();
-            DifferenceImage.WriteAsync(file, size, runs, (at, buffer) =>
+            Increment(file, size, runs).WriteAsync(piece => piece.ForDataAsync((at, buffer) =>
             {
                 read.AsSpan((int)at / Block, buffer.Length / Block).Fill(true);
                 now.AsMemory((int)at, buffer.Length).CopyTo(buffer);
                 return Task.CompletedTask;
-            }, new Progress<double>(), CancellationToken.None).GetAwaiter().GetResult();
+            }), new Progress<double>(), CancellationToken.None).GetAwaiter().GetResult();
 
             var laidOver = LaidOver.ReadAsync(former, file.ToArray()).GetAwaiter().GetResult();
             Assert.Equal((size, size), (laidOver.Length, laidOver.AsSpan().CommonPrefixLength(now)));
@@ -77,11 +77,11 @@ public sealed class DifferenceImageTests
         }
         await using (var file = File.Create(scratch.Path))
         {
-            await DifferenceImage.WriteAsync(file, size, runs, (at, buffer) =>
+            await Increment(file, size, runs).WriteAsync(piece => piece.ForDataAsync((at, buffer) =>
             {
                 buffer.Span.Fill(7);
                 return Task.CompletedTask;
-            }, new Progress<double>(), TestContext.Current.CancellationToken);
+            }), new Progress<double>(), TestContext.Current.CancellationToken);
         }
         Tool.Run("qemu-img", "check", "-f", "qcow2", scratch.Path);
         foreach (var place in places)
@@ -89,4 +89,6 @@ public sealed class DifferenceImageTests
             Assert.DoesNotContain("verification failed", Tool.Run("qemu-io", "-f", "qcow2", "-r", "-c", $"read -P 7 {place} {piece}", scratch.Path));
         }
     }
+
+    static DifferenceImage Increment(Stream file, long size, List<DiskRun> runs) => new(new(file, size) { IsIncrement = true }, runs);
 }

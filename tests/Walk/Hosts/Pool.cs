@@ -92,6 +92,9 @@ sealed class Pool(string program, Layout layout)
         }
     }
 
+    /// <summary>Earlier releases lack some options.</summary>
+    public bool HasOption(string command, string option) => Tool.Run([program, .. command.Split(' '), "--help"]).Contains(option);
+
     /// <summary>Saves each node's view next to its log.</summary>
     public void SaveState() => Task.WaitAll(
     [

@@ -16,6 +16,7 @@ static class BackupOperations
     static void Backup(Operator user, Disk disk)
     {
         var (attempts, options) = (0, user.Random.OneIn(4) ? "" : $"--keep {BackupCheck.Kept}");
+        options += user.Random.OneIn(3) && user.Pool.HasOption("volume backup", "--compress") ? " --compress --speed 64M" : "";
         Retry.Run($"back up {disk.Name}", () =>
         {
             var (name, failed) = ($"c{user.Seed}x{++attempts}", (Retry?)null);

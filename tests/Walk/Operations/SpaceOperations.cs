@@ -26,6 +26,13 @@ static class SpaceOperations
     public static void Prepare(Operator user)
     {
         user.Finish($"domain set --domain main --reserve {ReserveBytes / MiB}M");
+        if (user.Pool.Layout.Subclusters && user.Pool.HasOption("domain set", "--subclusters"))
+        {
+            foreach (var domain in Pool.Domains)
+            {
+                user.Finish($"domain set --domain {domain} --subclusters on");
+            }
+        }
         AddFiller(user);
     }
 

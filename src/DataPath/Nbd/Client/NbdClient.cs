@@ -19,7 +19,7 @@ namespace OvirtSpm.DataPath.Nbd.Client;
 /// </remarks>
 sealed class NbdClient : IAsyncDisposable
 {
-    const ushort Read = 0, Write = 1, Disconnect = 2, Flush = 3, WriteZeroes = 6, BlockStatus = 7;
+    const ushort Read = 0, Write = 1, Disconnect = 2, Flush = 3, Cache = 5, WriteZeroes = 6, BlockStatus = 7;
     const int RequestBytes = 28, ReplyBytes = 16;
     const uint RequestMagic = 0x25609513, ReplyMagic = 0x67446698;
 
@@ -108,6 +108,10 @@ sealed class NbdClient : IAsyncDisposable
 
     /// <summary>Zeroes a range of at most 1 GiB.</summary>
     public Task<uint> ZeroAsync(long offset, int length, CancellationToken stop) => SendAsync(WriteZeroes, offset, length, default, default, stop);
+
+    /// <summary>Prefetches at most 32 MiB. QEMU does so by copying them from the backing chain into the top image.</summary>
+    public Task<uint> CacheAsync(long offset, int length, CancellationToken stop) =>
+        SendAsync(Cache, offset, length, default, default, stop);
 
     public Task<uint> FlushAsync(CancellationToken stop) => SendAsync(Flush, 0, 0, default, default, stop);
 

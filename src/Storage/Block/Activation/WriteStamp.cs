@@ -11,11 +11,14 @@ static class WriteStamp
 {
     const int FromEndBytes = 4096, ComparedBytes = 64;
 
-    public static async Task RenewAsync(PoolDomain domain, int slot, Membership writer, TimeProvider clock)
+    public static Task RenewAsync(PoolDomain domain, int slot, Membership writer, TimeProvider clock) =>
+        WriteAsync(domain.Leases, slot, $"{writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()}");
+
+    public static async Task WriteAsync(ILeaseArea leases, int slot, string value)
     {
-        var sector = new byte[domain.Leases.SectorSize];
-        Encoding.ASCII.GetBytes($"SPM_WRITER {writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()}\n", sector);
-        await domain.Leases.WriteAsync(OffsetOf(slot), sector);
+        var sector = new byte[leases.SectorSize];
+        Encoding.ASCII.GetBytes($"SPM_WRITER {value}\n", sector);
+        await leases.WriteAsync(OffsetOf(slot), sector);
     }
 
     public static async Task<string> ReadAsync(PoolDomain domain, int slot)

@@ -235,7 +235,8 @@ sealed class VolumeCreation(
         switch (origin, wanted.Format)
         {
             case (ImageOrigin.On { Parent: var parent }, _):
-                await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite, new ParentName(parent.Name, parent.Slot!.Format));
+                await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite,
+                    new ParentName(parent.Name, parent.Slot!.Format, work.Rules.UsesSubclusters));
                 break;
             case (ImageOrigin.CopyOf { Chain: var chain }, _):
                 var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);
@@ -275,7 +276,8 @@ sealed class VolumeCreation(
         if (wanted.Format == VolumeFormat.Cow)
         {
             await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
-            return new ImageLayer(wanted.Name, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, HasParent: false);
+            return new ImageLayer(wanted.Name, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, HasParent: false)
+                { IsBlank = true };
         }
         await imager.ZeroAsync(VolumeExtension.SkipBytes(segments, sourceBytes / ZeroUnit * ZeroUnit), term.Fence.MayWrite);
         return new ImageLayer(wanted.Name, VolumeFormat.Raw, wanted.CapacityBytes, segments, HasParent: false);

@@ -1,3 +1,5 @@
+using OvirtSpm.Storage.Block.Activation;
+
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>Image operations on LVs. Activation map entries hold the volumes; commits and slot writes change them.</summary>
@@ -63,6 +65,21 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
             ? [.. (await maps.ReadAllAsync()).UsersOf(slot).Select(user => user.Host)] : [];
 
     public override ImageLayer Layer(VolumeInfo volume) => LayerOf(term.Volumes.Group, volume);
+
+    public override async Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        List<string?> parts = [$"{term.Domain.Uuid}", await UnstampedWriters.DescribeAsync(term.Domain)];
+        foreach (var volume in chain)
+        {
+            // A volume that is restored, or moved away and back, keeps its name but gets a new LV.
+            parts.Add(term.Volumes.Group.Find(volume.Name)?.Uuid.ToString());
+            parts.Add(await WriteStamp.ReadAsync(term.Domain, volume.Tags.Slot!.Value));
+        }
+        return parts.Contains(null) ? null : string.Join(' ', parts);
+    }
+
+    public override Task RenewVersionAsync(VolumeInfo volume) => WriteStamp.WriteAsync(
+        new FencedArea(term.Domain.Leases, term.Fence), volume.Tags.Slot!.Value, $"{maps.HostId} {generation()} {term.Seqno}");
 
     public static ImageLayer LayerOf(VolumeGroup group, VolumeInfo volume)
     {

@@ -1,0 +1,30 @@
+using System.Runtime.InteropServices;
+
+namespace OvirtSpm.Linux.Processes;
+
+/// <summary>A new file for a disk image. Its data is written back at once, and does not stay in the host's page cache.</summary>
+/// <remarks>Otherwise the storage would be idle during the copy, and the final flush would have to write everything.</remarks>
+sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path, new FileStreamOptions
+{
+    Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = 0, UnixCreateMode = mode,
+})
+{
+    const int WindowBytes = 8 << 20;
+
+    long dirtyBytes;
+
+    /// <summary>Starts writing a file back, and drops the pages that are clean. This is advisory, and reports no errors.</summary>
+    public static void Evict(SafeHandle file) => _ = Libc.posix_fadvise((int)file.DangerousGetHandle(), 0, 0, Libc.POSIX_FADV_DONTNEED);
+
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        RandomAccess.Write(SafeFileHandle, buffer.Span, Position);
+        Position += buffer.Length;
+        if ((dirtyBytes += buffer.Length) >= WindowBytes)
+        {
+            dirtyBytes = 0;
+            Evict(SafeFileHandle);
+        }
+        return ValueTask.CompletedTask;
+    }
+}
