@@ -1,0 +1,41 @@
+using System.CommandLine;
+using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Tools.Bench;
+
+namespace OvirtSpm.Tools.Commands;
+
+/// <summary><c>spm bench transfer</c>.</summary>
+static class TransferBenchVerb
+{
+    public static Command Create()
+    {
+        var size = new Option<string>("--size") { Description = "amount of data on the dense disk", DefaultValueFactory = _ => "1G" };
+        var disks = Choice("--disks", "the disks to measure; all by default", TransferBench.Disks);
+        var operations = Choice("--operations", "the operations to measure; all by default", TransferBench.Operations);
+        var json = CommonOptions.Json();
+        var command = new Command("transfer", "Measure the commands that copy disks, compared with qemu-img convert, in TMPDIR.")
+            { size, disks, operations, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var (bytes, asJson) = (Sizes.Parse(parsed.GetValue(size)!), parsed.GetValue(json));
+            if (bytes is < 1 << 20 or > 1L << 40)
+            {
+                throw Refusal.Invalid("specify a --size from 1M to 1T.");
+            }
+            var results = await TransferBench.RunAsync(
+                CowSizes.RoundUp(bytes, 1 << 20), parsed.GetValue(disks) is [_, ..] some ? some : TransferBench.Disks,
+                parsed.GetValue(operations) is [_, ..] chosen ? chosen : TransferBench.Operations,
+                asJson ? _ => { } : Console.Error.WriteLine, stop);
+            BenchVerbs.Print(results, asJson, ["DISK", "DATA", "OPERATION", "TIME", "RATIO", "CPU", "READ", "WRITTEN", "FLUSHES"], one =>
+            [
+                one.Disk, $"{one.DataBytes >> 20} MiB", one.Operation, $"{one.Cost.Seconds:0.00} s", $"{one.Ratio:0.00}",
+                $"{one.Cost.CpuSeconds:0.00} s", $"{one.Cost.ReadBytes >> 20} MiB", $"{one.Cost.WrittenBytes >> 20} MiB",
+                one.Cost.Flushes?.ToString() ?? "–",
+            ]);
+        });
+        return command;
+    }
+
+    static Option<string[]> Choice(string name, string description, string[] values) =>
+        new Option<string[]>(name) { Description = description, AllowMultipleArgumentsPerToken = true }.AcceptOnlyFromAmong(values);
+}
