@@ -15,7 +15,7 @@ sealed class Generator
         // Consecutive seeds would otherwise give correlated subsets.
         random = new Random(BitConverter.ToInt32(System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed))));
         var (kind, takeover, messages) = (random.Pick(["block", "file"]), random.Pick(["proven", "quick"]), random.Pick(["akka", "http"]));
-        var subset = Names.Where(name => random.Next(100) < (name is Discards or LongOutages or "fill" or "delete" ? 70 : 35)).ToArray();
+        var subset = Names.Where(name => random.Next(100) < (name is LongOutages or "fill" or "delete" ? 70 : 35)).ToArray();
         var names = (only is [] ? subset : only).ToHashSet();
         names.UnionWith([.. essential, .. Operation.All.Where(one => names.Contains(one.Name)).Select(one => one.After).OfType<string>()]);
         names.ExceptWith(without);

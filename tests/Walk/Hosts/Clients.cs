@@ -15,6 +15,8 @@ sealed partial class Clients(string program)
 
     public bool MayFence => running.Values.Any(NeedsDisk().IsMatch) || Transcript.Elapsed < mayFenceUntil;
 
+    public bool AreIdle => running.IsEmpty;
+
     public bool IsTransferring => running.Values.Any(Transfers().IsMatch);
 
     /// <summary>The median of the last successful commands.</summary>
