@@ -162,6 +162,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             {
                 return;
             }
+            ForgetAbandoned(device);
             var taken = new List<(long Offset, long Length)>();
             foreach (var (offset, length) in locks)
             {
@@ -195,6 +196,25 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
             foreach (var lun in others.Values)
             {
                 lun.Dispose();
+            }
+        }
+    }
+
+    /// <summary>
+    /// An addition that was interrupted has left the device open under a UUID that it never got. That handle's locks would keep this host
+    /// from using the device. A write that is still in flight keeps them until it returns (R7).
+    /// </summary>
+    void ForgetAbandoned(ILun device)
+    {
+        foreach (var (pv, open) in others.Where(entry => newest?.PhysicalVolumes.Any(listed => listed.Uuid == entry.Key) != true))
+        {
+            if (open == device)
+            {
+                others = others.Remove(pv);
+            }
+            else if (finder.IsSame(open.Path, device.Path))
+            {
+                Leave(pv);
             }
         }
     }
