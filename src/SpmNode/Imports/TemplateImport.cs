@@ -10,8 +10,20 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
             var volumes = await reader.AskAsync(new ListVolumesRequest(), null, stop);
             if (Guid.TryParse(asked.Template, out var uuid) && volumes.FirstOrDefault(one => one.Volume == $"{uuid}") is { } there)
             {
-                return there.Role == "template" ? there : throw Refusal.Conflict(
-                    $"volume {uuid} already exists and is not a template. Choose another UUID, or convert it with 'spm volume template'.");
+                if (there.Role == "template")
+                {
+                    return there;
+                }
+                if (asked.Alias is null || there.Alias != asked.Alias && there.State != "initializing")
+                {
+                    throw Refusal.Conflict($"volume {uuid} already exists and is not a template. "
+                        + "Choose another UUID, or convert it with 'spm volume template'.");
+                }
+                if (there.State == "ready")
+                {
+                    // This command was interrupted between the import and the conversion.
+                    return await AskAsync(new VolumeChange.MakeTemplate { Volume = there.Volume });
+                }
             }
         }
         if (asked.Format == "tree")

@@ -50,7 +50,7 @@ static class DiskOperations
         var (file, format) = ($"tmp/import{user.Seed}", user.Random.Pick(["raw", "qcow2", "vmdk"]));
         File.WriteAllBytes(file, content.ToBytes());
         Tool.Run("qemu-img", "convert", "-f", "raw", "-O", format, file, $"{file}.{format}");
-        var command = isTemplate ? "template add" : $"volume import {user.Maybe("--as raw")}";
+        var command = isTemplate ? $"template add --size {content.SizeBytes}" : $"volume import {user.Maybe("--as raw")}";
         Add(user, $"{command} {Path.GetFullPath(file)}.{format} --format {format}", content).IsTemplate = isTemplate;
         Array.ForEach([file, $"{file}.{format}"], File.Delete);
     }
