@@ -7,7 +7,7 @@ FROM debian:12-slim
 # The package names what the program needs. qemu-system-common has qemu-storage-daemon, which opens chains for merges, copies, imports and
 # exports; dmsetup is for --activation dm --tail. Guests run on the host.
 RUN --mount=type=bind,from=build,source=/packages,target=/packages apt-get update \
-    && apt-get install -y --no-install-recommends /packages/*.deb qemu-system-common dmsetup \
+    && apt-get install -y --no-install-recommends /packages/ovirt-spm_*.deb qemu-system-common dmsetup \
     && rm -rf /var/lib/apt/lists/* \
     && mkdir -p /var/lib/spm /run/spm
 VOLUME /var/lib/spm
