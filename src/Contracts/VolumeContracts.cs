@@ -44,6 +44,12 @@ public sealed record VolumeReply(
     /// <summary>Set for a snapshot that no volume is based on, which would otherwise look like a disk.</summary>
     public bool? Snapshot { get; init; }
 
+    /// <summary>
+    /// Set for oVirt's volumes that are not data disks: <c>ovf-store</c>, <c>iso</c>, <c>saved-memory</c>, <c>backup-scratch</c> or
+    /// <c>hosted-engine</c>.
+    /// </summary>
+    public string? Content { get; init; }
+
     /// <summary>The reply to a repeated merge, when the volume has already been merged into its parent and deleted.</summary>
     public static VolumeReply Merged(string volume) => new(volume, Image: "", Parent: null, Role: "", Alias: null, "cow", "sparse",
         VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);

@@ -23,6 +23,7 @@ static class VolumeDescription
         volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation,
         Flat: volume.Slot?.IsFlat() == true ? true : null)
     {
+        Content = Formats.Ovirt.OvirtContent.Of(volume.Slot),
         Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
         Snapshot = !hasChildren && volume.Slot?.IsSnapshot() == true ? true : null,
     };

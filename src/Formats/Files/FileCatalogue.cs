@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OvirtSpm.Formats.Ovirt;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.Volume;
 
@@ -112,7 +113,9 @@ public static class FileCatalogue
             Add(VolumeProblemKind.NoFile,
                 $"{FileVolume.PathIn(folder, name)} {(at.Data is null ? "is missing" : "is not a regular file")}");
         }
-        else if (text is { Format: VolumeFormat.Raw } && data.SizeBytes < text.CapacityBytes)
+        // oVirt truncates an OVF store or saved memory to its content.
+        else if (text is { Format: VolumeFormat.Raw } && data.SizeBytes < text.CapacityBytes
+            && OvirtContent.Of(text) is null or OvirtContent.Iso)
         {
             Add(VolumeProblemKind.SizeMismatch,
                 $"it is raw with a capacity of {SizeText.Format(text.CapacityBytes)}, but its file has only " +

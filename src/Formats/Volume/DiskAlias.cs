@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -7,6 +8,11 @@ namespace OvirtSpm.Formats.Volume;
 public static class DiskAlias
 {
     public const string Key = "DiskAlias";
+
+    /// <summary>oVirt stores a field that is not ASCII as hexadecimal UTF-16LE, and sets its bit in this field.</summary>
+    private const string EncodingKey = "Enc";
+
+    private const int AliasBit = 1;
 
     /// <returns>Null when the description is not JSON, has no alias or an empty one.</returns>
     public static string? Of(string description)
@@ -20,7 +26,7 @@ public static class DiskAlias
         {
             using var document = JsonDocument.Parse(description);
             return document.RootElement.TryGetProperty(Key, out var alias) && alias.ValueKind == JsonValueKind.String && alias.GetString() is { Length: > 0 } name
-                ? name
+                ? (document.RootElement.TryGetProperty(EncodingKey, out var bits) && IsEncoded($"{bits}", out _) ? Decode(name) : name)
                 : null;
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
@@ -45,6 +51,10 @@ public static class DiskAlias
         {
             var fields = JsonNode.Parse(description)!.AsObject();
             fields[Key] = alias;
+            if (IsEncoded($"{fields[EncodingKey]}", out var bits) && fields.Remove(EncodingKey) && bits != AliasBit)
+            {
+                fields[EncodingKey] = $"{bits - AliasBit}";
+            }
             return fields.ToJsonString(Relaxed);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or ArgumentException)
@@ -53,6 +63,12 @@ public static class DiskAlias
             return Describe(alias);
         }
     }
+
+    private static bool IsEncoded(string field, out int bits) => int.TryParse(field, out bits) && (bits & AliasBit) != 0;
+
+    /// <remarks>Version 1.0.0 left the bit set when it stored a plain alias.</remarks>
+    private static string Decode(string alias) =>
+        alias.Length % 4 == 0 && alias.All(char.IsAsciiHexDigit) ? Encoding.Unicode.GetString(Convert.FromHexString(alias)) : alias;
 
     // Leave non-ASCII letters unescaped: each escape would take six of the 210 characters.
     private static readonly JsonSerializerOptions Relaxed = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };

@@ -27,7 +27,14 @@ public static class OvirtNames
         var parents = layers.Values.Select(one => one.Parent).ToHashSet();
         foreach (var top in layers.Values.Where(one => !parents.Contains(one.Uuid) && one.Mark?.Kind != LiveKind.Spare))
         {
-            Name(LayersOf(top, layers.GetValueOrDefault), implied);
+            if (!top.Has(VolumeProblemKind.MergeLeftover))
+            {
+                Name(LayersOf(top, layers.GetValueOrDefault), implied);
+            }
+            else if (IsNamedByOvirt(top))
+            {
+                implied[top.Uuid] = "";
+            }
         }
         return ImmutableArray.CreateRange(volumes, one => implied.GetValueOrDefault(one.Uuid) is var text && text != one.ImpliedDescription
             ? one with { ImpliedDescription = text } : one);

@@ -10,7 +10,7 @@ internal static class SlotText
 {
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>The unit of the capacity in version 4.</summary>
+    /// <summary>The unit of SIZE, which version 4 has instead of CAP. A failed upgrade leaves it in version 5 too.</summary>
     private const int OldBlockBytes = 512;
 
     private static readonly string[] Known =
@@ -77,7 +77,7 @@ internal static class SlotText
         var fields = new SlotFields(lines);
         var parsed = new VolumeSlot
         {
-            CapacityBytes = version == DomainLimits.Version
+            CapacityBytes = version == DomainLimits.Version && (lines.ContainsKey("CAP") || !lines.ContainsKey("SIZE"))
                 ? fields.Number("CAP", CowSizes.LargestCapacityBytes)
                 : fields.Number("SIZE", CowSizes.LargestCapacityBytes / OldBlockBytes) * OldBlockBytes,
             CreatedUnixSeconds = fields.Number("CTIME", long.MaxValue),

@@ -30,7 +30,11 @@ public static class VolumeCatalogue
 
     /// <summary>Adds what depends on other volumes: chain problems, and the aliases of disks created by oVirt.</summary>
     public static ImmutableArray<VolumeInfo> WithChains(ImmutableArray<VolumeInfo> volumes) =>
-        OvirtNames.Apply([.. volumes.Select(WithChain(volumes))]);
+        WithImages([.. volumes.Select(WithChain(volumes))]);
+
+    /// <summary>Renews what depends on the other volumes of the same image.</summary>
+    public static ImmutableArray<VolumeInfo> WithImages(ImmutableArray<VolumeInfo> volumes) =>
+        OvirtNames.Apply(MergeLeftovers.Apply(volumes));
 
     private static Func<VolumeInfo, VolumeInfo> WithChain(ImmutableArray<VolumeInfo> joined)
     {

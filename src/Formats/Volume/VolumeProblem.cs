@@ -64,6 +64,9 @@ public enum VolumeProblemKind
 
     /// <summary>The volume's data file is missing or is not a regular file.</summary>
     NoFile,
+
+    /// <summary>oVirt merged this layer and relinked the chain, but did not delete it.</summary>
+    MergeLeftover,
 }
 
 /// <param name="Text">The problem and its remedy, for the operator.</param>

@@ -73,7 +73,8 @@ public static class VolumeReference
             // An abandoned move may have left an outdated copy with the same image UUID.
             layers.RemoveAll(layer => layer.Tags.MovedFrom is not null);
         }
-        return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layers.Exists(above => above.Parent == layer.Uuid));
+        return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layer.Has(VolumeProblemKind.MergeLeftover)
+            && !layers.Exists(above => above.Parent == layer.Uuid));
     }
 
     /// <summary>Moving an alias between layers takes two writes, and both layers have it in between. The marked child then wins.</summary>

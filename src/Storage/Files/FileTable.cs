@@ -154,7 +154,7 @@ sealed class FileTable
 
     void RenewNames(string folder)
     {
-        foreach (var info in OvirtNames.Apply([.. In(folder).Select(volume => all[IndexOf(volume.Info.Name)])]))
+        foreach (var info in VolumeCatalogue.WithImages([.. In(folder).Select(volume => all[IndexOf(volume.Info.Name)])]))
         {
             var at = IndexOf(info.Name);
             all = ReferenceEquals(all[at], info) ? all : all.SetItem(at, info);

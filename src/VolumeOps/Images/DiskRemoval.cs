@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Ovirt;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.VolumeOps.Images;
@@ -89,6 +90,11 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
 
     async Task RefuseBusyAsync(VolumeInfo volume)
     {
+        if (volume.IsUsable && OvirtContent.Of(volume.Slot) == OvirtContent.Store)
+        {
+            throw Refusal.Conflict($"volume {volume.Name} is an OVF store: it holds oVirt's VM definitions, which 'spm ovirt import' and "
+                + $"a return to oVirt need. To delete it anyway, first run 'spm volume set {volume.Name} --legality illegal'.");
+        }
         await LiveMarks.RefuseIfInUseAsync(work, volume);
         if (work.IsMerging(volume))
         {

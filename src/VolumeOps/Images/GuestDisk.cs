@@ -7,7 +7,7 @@ static class GuestDisk
     /// <exception cref="Refusal">The volume cannot be used with this access mode.</exception>
     public static VolumeInfo Usable(VolumeInfo volume, bool readOnly, IEnumerable<VolumeInfo> all)
     {
-        if (!volume.IsUsable)
+        if (!volume.IsUsable || !readOnly && volume.Has(VolumeProblemKind.MergeLeftover))
         {
             throw Refusal.Conflict($"volume {volume.Name} cannot be used: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }

@@ -41,7 +41,8 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
     /// <summary>Restores the leaf role of internal volumes without children, such as those whose only child was rolled back.</summary>
     public async Task TidyRolesAsync()
     {
-        foreach (var volume in work.Volumes.Where(volume => volume.Slot is { Role: VolumeRole.Internal } && work.ChildrenOf(volume).Count == 0))
+        foreach (var volume in work.Volumes.Where(volume => volume.Slot is { Role: VolumeRole.Internal }
+            && !volume.Has(VolumeProblemKind.MergeLeftover) && work.ChildrenOf(volume).Count == 0))
         {
             try
             {

@@ -65,6 +65,7 @@ sealed class VolumeRemoval(
         }
         var id = IdOf(volume);
         await RefuseWhenUsedAsync(volume, isFirstCheck: true);
+        await CorrectParentTagsAsync(volume);
         var operation = term.Journal.Begin(wipe || discard ? OperationKind.RemoveWiped : OperationKind.Remove, request, volume.Uuid);
         try
         {
@@ -90,6 +91,16 @@ sealed class VolumeRemoval(
         {
             // If the operation is still open, recovery finishes it, in this term or the next.
             term.Journal.Leave(operation);
+        }
+    }
+
+    /// <summary>After a live merge, oVirt corrects the child's parent tag only when it deletes the merged layer.</summary>
+    async Task CorrectParentTagsAsync(VolumeInfo leaving)
+    {
+        foreach (var child in term.Volumes.View().Volumes.Where(one => one.Tags.Parent == leaving.Uuid && one.Parent != leaving.Uuid))
+        {
+            await term.CommitAsync($"relink {child.Name}", $"volume {leaving.Name} was not deleted",
+                draft => draft.ReplaceTags(child.Name, child.Tags.ToTags(), (child.Tags with { Parent = child.Parent }).ToTags()));
         }
     }
 
