@@ -39,5 +39,9 @@ public static class SpecialVolumes
 
     public static int TotalExtents => InCreationOrder.Sum(volume => volume.Extents);
 
+    /// <summary>The other special volumes must be contiguous and on the first device, because the SPM depends on them.</summary>
+    public static bool MayBeAnywhere(SpecialVolume volume) =>
+        volume == Inbox || volume == Outbox || volume == Master || volume == ExternalLeases;
+
     public static bool IsSpecial(string lvName) => InCreationOrder.Any(volume => volume.Name == lvName);
 }

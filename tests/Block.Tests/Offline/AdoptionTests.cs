@@ -1,7 +1,9 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Offline;
@@ -48,6 +50,38 @@ public sealed class AdoptionTests
         }
         // Only the two headers decide; everything before them is in nobody's text.
         Assert.InRange(adopted, 2, 3);
+    }
+
+    [Fact]
+    public async Task A_full_first_LUN_gives_up_the_mailbox_and_a_crash_at_any_write_keeps_its_content()
+    {
+        var (first, second) = (new MemoryLun(), new MemoryLun { Path = "/dev/second" });
+        LunSet Set(MemoryLun one, MemoryLun other) => new(one, new ScriptedFinder(other), TimeProvider.System);
+        using var made = Set(first, second);
+        await TestDomain.Creator(made).CreateAsync(new(TestDomain.Uuid, IoTimeoutSeconds: 1) { Others = [second.Path] });
+        await OfflineRelease.CommitAsync(made, await PoolDomain.OpenAsync(made), Ports, TestDomain.Fence(9));
+        var store = Assert.IsType<OpenOutcome.Opened>(await made.OpenStoreAsync(TimeProvider.System, "ovirt")).Store;
+        await store.TakeOverAsync(TestDomain.Fence(10), journal: _ => ValueTask.FromResult(new TakeOverBasis(null, null, draft =>
+        {
+            draft.LeaveToOthers();
+            draft.Give("disk", LvmUuid.FromRandomBytes([.. Enumerable.Repeat((byte)7, LvmUuid.Length)]),
+                [draft.FreeRunsFrom(0, 0).First()], [], DateTimeOffset.UnixEpoch, "ovirt");
+            return null;
+        })));
+        var before = store.Current;
+        first.Poke(StorageDomain.Place(before, "outbox")!.Value.Offset, [.. "mail"u8]);
+
+        for (var (writes, died) = (0, true); died; writes++)
+        {
+            var (one, other) = (first.Copy(), second.Copy());
+            one.DiesAfter = writes;
+            died = await TestDomain.DiesAsync(() => OfflineAdoption.AsSpmAsync(Set(one, other), Ports, Options, TestDomain.Fence(11)));
+            var after = (await OfflineAdoption.AsSpmAsync(Set(one.OpenAgain(), other), Ports, Options, TestDomain.Fence(12))).Group;
+
+            Assert.Equal(StorageDomain.Place(before, "outbox"), StorageDomain.Place(after, "spm"));
+            Assert.Equal(before.Find("disk")!.Runs, after.Find("disk")!.Runs);
+            Assert.Equal("mail"u8, other.Peek(VolumeMapping.Map(after, after.Find("outbox")!)[0].PvOffsetBytes, 4));
+        }
     }
 
     [Fact]

@@ -3,12 +3,15 @@ using OvirtSpm.Node.Offline;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>What adopting an oVirt domain adds to it, in a single commit. Nothing else in the domain changes.</summary>
+/// <summary>What adopting an oVirt domain adds to it, in a single commit.</summary>
 /// <param name="Place">The free extent that becomes the volume <c>spm</c>.</param>
 /// <param name="OffsetBytes">The offset of that extent on the LUN.</param>
 /// <param name="Notes">Warnings to show to the operator beforehand.</param>
 sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetBytes, ImmutableArray<string> Tags, ImmutableArray<string> Notes)
 {
+    /// <summary>The move that frees <see cref="Place"/> in an earlier commit; null if the first device has room.</summary>
+    public MailboxMove? Move { get; init; }
+
     /// <exception cref="Refusal">The domain cannot be adopted in its current state.</exception>
     public static async Task<AdoptionPlan> CreateAsync(StorageDomain domain, AdoptionOptions options)
     {
@@ -47,14 +50,20 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
                 $"{what}: writing requires two active metadata copies on its device (R5). oVirt creates two: " +
                 "enable them with pvchange --metadataignore n.");
         }
-        // Allocate on the first device, like the leases: the other devices store only volume data.
+        // Allocate on the first device, like the SPM lease.
         var trial = new VolumeGroupDraft(group, pv => pv.Index == 0);
+        var move = trial.FreeExtents == 0 ? MailboxMove.Plan(domain) : null;
+        if (move is not null)
+        {
+            trial.Remove(SpecialVolumes.Outbox.Name);
+        }
         switch (trial.CreateLinear(SpecialVolumes.Spm.Name, LvmUuid.FromRandomBytes(new byte[LvmUuid.Length]), 1, [], DateTimeOffset.UnixEpoch, "plan"))
         {
             case EditOutcome.Done:
                 break;
             case EditOutcome.NoSpace:
-                throw Refusal.NoSpace($"{what}: the volume 'spm' needs one free extent of {DomainLimits.ExtentBytes >> 20} MiB on its first device, and there is none. Delete a volume in oVirt first.");
+                throw Refusal.NoSpace($"{what}: the volume 'spm' needs one free extent of {DomainLimits.ExtentBytes >> 20} MiB, "
+                    + "and no device that this host sees has one. Delete a volume or add a LUN first.");
             case var other:
                 throw Refusal.Conflict($"{what}: {(other is EditOutcome.Refused refused ? refused.Reason : $"{other}")}.");
         }
@@ -62,11 +71,16 @@ sealed record AdoptionPlan(StorageDomain Domain, Placement Place, long OffsetByt
         var pool = new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false);
         return new AdoptionPlan(
             domain, new Placement(place.PvIndex, place.StartExtent), group.PhysicalVolumes[0].ExtentStartBytes + (place.StartExtent * group.ExtentSizeBytes),
-            pool.ToTagsWithoutEpoch(), [.. Warnings(domain, options)]);
+            pool.ToTagsWithoutEpoch(), [.. Warnings(domain, options, move)]) { Move = move };
     }
 
-    static IEnumerable<string> Warnings(StorageDomain domain, AdoptionOptions options)
+    static IEnumerable<string> Warnings(StorageDomain domain, AdoptionOptions options, MailboxMove? move)
     {
+        if (move is not null)
+        {
+            yield return "the first LUN is full, so oVirt's mailbox volume 'outbox' is moved to "
+                + $"{domain.Devices.PathOf(domain.Group.PhysicalVolumes[move.To.PvIndex])}. That LUN cannot be removed afterwards.";
+        }
         if (options.WatchdogTimeoutSeconds > 0)
         {
             // sanlock does not record its watchdog timeout on the LUN, so a mismatch cannot be detected.

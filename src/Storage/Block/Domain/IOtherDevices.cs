@@ -2,7 +2,7 @@ using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
-/// <summary>A domain's physical volumes other than the first. They store volume data, but no metadata, leases or records.</summary>
+/// <summary>A domain's physical volumes other than the first. They store no metadata, host ids or SPM lease.</summary>
 public interface IOtherDevices
 {
     /// <summary>The devices that this host has found and opened.</summary>
@@ -13,6 +13,9 @@ public interface IOtherDevices
 
     /// <summary>Access to a whole device, for its label and metadata areas; null if it is not visible on this host.</summary>
     IPvArea? Metadata(LvmUuid pv);
+
+    /// <summary>A device's I/O lane for leases; null if it is not visible on this host.</summary>
+    IControlDevice? Control(LvmUuid pv) => null;
 
     /// <summary>Why a device is not visible; empty if no reason is known.</summary>
     string Problem(LvmUuid pv);

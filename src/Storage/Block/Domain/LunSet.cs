@@ -46,6 +46,8 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     IPvArea? IOtherDevices.Metadata(LvmUuid pv) => others.GetValueOrDefault(pv)?.Metadata;
 
+    public IControlDevice? Control(LvmUuid pv) => others.GetValueOrDefault(pv);
+
     public string Problem(LvmUuid pv) => missing.TryGetValue(pv, out var scan) ? scan.Problem : "";
 
     public ILeaseArea Window(long offsetBytes, long lengthBytes) => first.Window(offsetBytes, lengthBytes);

@@ -22,7 +22,8 @@ class StorageDomain : IHostIds, IExtentSpace
         Ids = Window(SpecialVolumes.Ids);
         Leases = Window(SpecialVolumes.Leases);
         Slots = Window(SpecialVolumes.Metadata);
-        ExternalLeases = Window(SpecialVolumes.ExternalLeases);
+        ExternalLeases = places.ContainsKey(SpecialVolumes.ExternalLeases.Name) ? Window(SpecialVolumes.ExternalLeases)
+            : new ScatteredArea(lun, group, group.Find(SpecialVolumes.ExternalLeases.Name)!);
         IdsOffset = places[SpecialVolumes.Ids.Name].Offset;
         Devices = new DomainDevices(lun, group.PhysicalVolumes[0].Uuid, () => Latest);
     }
@@ -87,14 +88,9 @@ class StorageDomain : IHostIds, IExtentSpace
     /// <summary>R23: describes a special volume that has moved since the domain was opened; null if none has.</summary>
     public string? MovedSince(VolumeGroup now)
     {
-        foreach (var (name, place) in places)
-        {
-            if (!IsAt(now, name, place))
-            {
-                return $"the special volume '{name}' was moved or removed while it was in use";
-            }
-        }
-        return null;
+        var moved = ExternalLeases is ScatteredArea scattered && scattered.HasMoved(now) ? SpecialVolumes.ExternalLeases.Name
+            : places.FirstOrDefault(place => !IsAt(now, place.Key, place.Value)).Key;
+        return moved is null ? null : $"the special volume '{moved}' was moved or removed while it was in use";
     }
 
     static async Task<StorageDomain> OfOvirtAsync(ILun lun, VolumeGroup group)
@@ -182,6 +178,11 @@ class StorageDomain : IHostIds, IExtentSpace
         var places = new Dictionary<string, (long, long)>();
         foreach (var special in SpecialVolumes.InCreationOrder.Where(special => special != SpecialVolumes.Spm || group.Find(special.Name) is not null))
         {
+            if (SpecialVolumes.MayBeAnywhere(special) && Place(group, special.Name) is null
+                && group.Find(special.Name) is { IsLinear: true } elsewhere && elsewhere.SizeBytes >= special.NominalBytes)
+            {
+                continue;
+            }
             places[special.Name] = Place(group, special.Name)
                 ?? throw Refusal.Damaged($"{lun.Path}: domain {group.Name} has no contiguous volume '{special.Name}' on its first device.");
             if (places[special.Name].Item2 < special.NominalBytes)

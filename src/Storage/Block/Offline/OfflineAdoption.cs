@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Block.Offline;
 
 /// <summary>Adopts an oVirt domain: adds the <c>spm</c> volume and the ovirt-spm tags in one commit, under the SPM lease.</summary>
 /// <remarks>
-/// The volume's contents are written first, to a free extent. A crash leaves the domain either unchanged or fully adopted. oVirt can use it
+/// The volume's contents are written first, to a free extent. A crash leaves the domain unadopted or fully adopted. oVirt can use it
 /// in both states, and the command can be repeated.
 /// </remarks>
 static class OfflineAdoption
@@ -49,13 +49,14 @@ static class OfflineAdoption
                 $"{lun.Path}: {What}: the metadata was changed without the SPM lease. Find out what is writing it, then try again.");
         }
         using var entry = fence.Enter();
-        await FillAsync(lun, plan, ports.Choice, fence);
+        await (plan.Move?.CopyAsync(domain, fence) ?? FillAsync(lun, plan, ports.Choice, fence));
         var outcome = await store.TakeOverAsync(fence, journal: found => ValueTask.FromResult(new TakeOverBasis(
             Journal: null,
             Objection: found.Version == domain.Group.Version ? null : "the metadata was changed without the SPM lease",
-            Reapply: draft => Add(draft, plan, ports))));
+            Reapply: draft => plan.Move is { } move ? move.Apply(draft) : Add(draft, plan, ports))));
         return outcome switch
         {
+            TakeOverOutcome.TakenOver when plan.Move is not null => await AsSpmAsync(lun, ports, options, fence),
             TakeOverOutcome.TakenOver => await PoolDomain.OpenAsync(lun),
             TakeOverOutcome.Unknown unknown => throw Refusal.Unknown(
                 $"{lun.Path}: it is not known whether the domain was adopted: {unknown.Reason}. Check with 'spm domain info'; "

@@ -123,6 +123,12 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
             ?? all.FirstOrDefault(one => one.DeviceHint == device)
             ?? throw Refusal.NotFound($"'{device}' is not a LUN of this domain. Specify one of these by path or UUID: "
                 + $"{string.Join(", ", all.Select(one => $"{Devices.PathOf(one)} ({one.Uuid})"))}.");
+        if (pv.Index > 0 && Group.LogicalVolumes.FirstOrDefault(volume =>
+            SpecialVolumes.IsSpecial(volume.Name) && volume.Runs.Any(run => run.PvIndex == pv.Index)) is { } special)
+        {
+            throw Refusal.Conflict($"{Devices.PathOf(pv)} holds the special volume '{special.Name}', and cannot be drained or removed. "
+                + "Use 'spm domain drain' to move the disks to another domain.");
+        }
         return pv.Index > 0 ? pv : throw Refusal.Conflict($"{Devices.PathOf(pv)} is the domain's first LUN, which holds the metadata "
             + "and the leases, and cannot be drained or removed. Use 'spm domain drain' to move the disks to another domain.");
     }
