@@ -36,17 +36,7 @@ sealed class OvirtDomainLease
                 + "another command on this host. Try again when it has finished.");
         // Ignore this command's own id: the same lease name and the lock of R7 prove that its previous holder is gone.
         held = [.. held.Where(holder => holder.HostId != identity.HostId)];
-        if (held is [var first, ..] && !options.Wait)
-        {
-            throw Refusal.Conflict(
-                $"{what}: {first.Name} is held: oVirt uses this domain (R23). Put it into maintenance there; if that host crashed, "
-                    + "--wait continues once that is confirmed.");
-        }
-        if (await watch.FindLivingAsync(held, stop) is { } living)
-        {
-            throw Refusal.Conflict($"{what}: {living.Name} is alive or in an unknown state: oVirt uses this domain (R23). "
-                + "Put it into maintenance there first.");
-        }
+        await new FormerHosts(domain, ports, what).FreeAsync(held, options, stop);
         var keeper = new LeaseKeeper(
             domain.Ids, domain.Geometry, domain.Lockspace, identity.HostId, identity.LeaseName,
             new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(options.WatchdogTimeoutSeconds)), ports.BootClock, ports.Choice, (_, _) => null);
@@ -64,8 +54,8 @@ sealed class OvirtDomainLease
             await tenure.LeadAsync(ports, options.Wait, what, stop);
             foreach (var holder in await watch.HeldAsync())
             {
-                // Detect hosts that joined in the meantime. The sectors of those that were proven dead are unchanged.
-                if (holder.HostId != identity.HostId && !held.Any(dead => dead.IsUnchanged(holder)))
+                // Detect hosts that joined in the meantime.
+                if (holder.HostId != identity.HostId)
                 {
                     throw Refusal.Conflict($"{what}: {holder.Name} has joined in the meantime: oVirt uses this domain (R23). "
                         + "Put it into maintenance there first.");

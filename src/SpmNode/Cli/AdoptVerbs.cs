@@ -41,7 +41,11 @@ static class AdoptVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var adoption = new Adoption(
-                new AdoptionOptions(parsed.GetValue(ioTimeout), parsed.GetValue(watchdog), parsed.GetValue(wait)),
+                new AdoptionOptions(parsed.GetValue(ioTimeout), parsed.GetValue(watchdog), parsed.GetValue(wait))
+                {
+                    // In a script, --wait is the confirmation.
+                    Confirm = () => Console.IsInputRedirected || Output.Confirm(),
+                },
                 parsed.GetResult(watchdog) is { Implicit: false }, parsed.GetValue(poolSize), parsed.GetValue(yes), parsed.GetValue(json));
             await StorageKinds.Find(parsed.Location(lun)!, parsed.GetValue(sectorSize)).AdoptAsync(adoption, stop);
         });
