@@ -29,6 +29,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task<ShareSpace> SpaceAsync() => inner.SpaceAsync();
 
+    public Task RestoreAccessAsync(string path) => inner.RestoreAccessAsync(path);
+
     public Task SetWritableAsync(string path, bool isWritable) => inner.SetWritableAsync(path, isWritable);
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => Change($"write {path}", () => inner.WriteAsync(path, bytes));

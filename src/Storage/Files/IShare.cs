@@ -39,6 +39,9 @@ interface IShare : IDisposable
     /// </summary>
     Task SetWritableAsync(string path, bool isWritable);
 
+    /// <summary>Gives a file the mode and owner of a new one. Anything other than a regular file is ignored.</summary>
+    Task RestoreAccessAsync(string path);
+
     /// <summary>Sets the length of a file that is not in use.</summary>
     Task ResizeAsync(string path, long sizeBytes);
 

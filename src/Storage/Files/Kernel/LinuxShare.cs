@@ -103,20 +103,30 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task SetWritableAsync(string path, bool isWritable) => threads.RunAsync(() =>
+    public Task SetWritableAsync(string path, bool isWritable) => WithFileAsync(path, (file, status) =>
     {
-        // Use a descriptor, so that replacing the file with a symbolic link cannot redirect the chmod.
+        var mode = status.Mode & 0b111_111_111;
+        var wanted = isWritable ? mode | (mode & 0b100_100_000) >> 1 : mode & ~0b010_010_010;
+        return wanted == mode || Libc.chmod(file, wanted) == 0;
+    });
+
+    public Task RestoreAccessAsync(string path) => WithFileAsync(path, (file, status) =>
+    {
+        var owner = StatusOf(Path) is { User: not 0 } folder ? folder : status;
+        var (mode, wanted) = (status.Mode & 0b111_111_111, (int)FileMode660);
+        return ((status.User, status.Group) == (owner.User, owner.Group) || Linux.Processes.Native.chown(file, owner.User, owner.Group) == 0)
+            && ((mode & wanted) == wanted || Libc.chmod(file, mode | wanted) == 0) ? true : throw new IOException(
+                $"the owner and mode of {At(path)} cannot be restored: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+    });
+
+    /// <summary>Passes the path of a descriptor, so that replacing the file with a symbolic link cannot redirect the change.</summary>
+    Task<bool> WithFileAsync(string path, Func<string, FileStatus, bool> change) => threads.RunAsync(() =>
+    {
         using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
         FileStatus status;
         var descriptor = (int)file.DangerousGetHandle();
-        if (Libc.statx(descriptor, "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) != 0
-            || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
-        {
-            return false;
-        }
-        var mode = status.Mode & 0b111_111_111;
-        var wanted = isWritable ? mode | (mode & 0b100_100_000) >> 1 : mode & ~0b010_010_010;
-        return wanted == mode || Libc.chmod($"/proc/self/fd/{descriptor}", wanted) == 0;
+        return Libc.statx(descriptor, "", Libc.AT_EMPTY_PATH | Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) == 0
+            && (status.Mode & Libc.S_IFMT) == Libc.S_IFREG && change($"/proc/self/fd/{descriptor}", status);
     });
 
     public Task<bool> CreateFolderAsync(string path) => ChangeAsync(path, $"{At(path)} cannot be created", () =>

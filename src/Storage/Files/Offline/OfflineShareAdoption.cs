@@ -13,6 +13,9 @@ static class OfflineShareAdoption
     /// </summary>
     const string EmptyKey = "OVIRT_EMPTY=";
 
+    /// <summary>The setting of a domain that had no <c>xleases</c> before the adoption. A release removes the file.</summary>
+    public const string NoExternalLeases = "OVIRT_MISSING=" + DomainFiles.ExternalLeases;
+
     const string What = "cannot adopt the domain";
 
     /// <summary>The paths that an adoption adds.</summary>
@@ -48,13 +51,13 @@ static class OfflineShareAdoption
             return already;
         }
         Check(storage, options);
-        var empty = await EmptyAsync(share);
+        var before = await LeaseFileSettingsAsync(share);
         var timing = new LeaseTiming(TimeSpan.FromSeconds(options.IoTimeoutSeconds), TimeSpan.FromSeconds(options.WatchdogTimeoutSeconds));
         using var leases = await ShareLeases.PrepareAsync(storage, timing, ports.WallClock, What);
         var tenure = await OvirtDomainLease.TakeAsync(leases, ports, options, What, stop);
         try
         {
-            return await AsSpmAsync(share, ports.Choice, options, empty, tenure.Fence);
+            return await AsSpmAsync(share, ports.Choice, options, before, tenure.Fence);
         }
         finally
         {
@@ -67,7 +70,8 @@ static class OfflineShareAdoption
         settings.Others.FirstOrDefault(line => line.StartsWith(EmptyKey, StringComparison.Ordinal))?[EmptyKey.Length..].Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     /// <summary>Adds the files. The caller holds the SPM lease.</summary>
-    static async Task<PoolSettings> AsSpmAsync(IShare share, IChoice choice, AdoptionOptions options, IReadOnlyList<string> empty, PoolFence fence)
+    static async Task<PoolSettings> AsSpmAsync(
+        IShare share, IChoice choice, AdoptionOptions options, List<string> before, PoolFence fence)
     {
         using var entry = fence.Enter();
         var storage = await FileStorage.OpenAsync(share);
@@ -87,7 +91,7 @@ static class OfflineShareAdoption
         }
         var settings = new PoolSettings(new PoolTags(fence.Epoch, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default)
         {
-            Others = empty.Count == 0 ? [] : new([EmptyKey + string.Join(' ', empty)]),
+            Others = new([.. before]),
         };
         await share.WriteAsync(staging.At(PoolSettings.FileName), settings.ToBytes());
         await staging.MoveAsync(staging.At("spm"), DomainFiles.Spm);
@@ -96,7 +100,7 @@ static class OfflineShareAdoption
         return settings;
     }
 
-    static async Task<IReadOnlyList<string>> EmptyAsync(IShare share)
+    static async Task<List<string>> LeaseFileSettingsAsync(IShare share)
     {
         var found = new List<string>();
         foreach (var file in (string[])[DomainFiles.Ids, DomainFiles.Leases, DomainFiles.ExternalLeases])
@@ -106,6 +110,7 @@ static class OfflineShareAdoption
                 found.Add(file);
             }
         }
-        return found;
+        List<string> lines = found is [] ? [] : [EmptyKey + string.Join(' ', found)];
+        return await share.StatAsync(DomainFiles.ExternalLeases) is null ? [.. lines, NoExternalLeases] : lines;
     }
 }

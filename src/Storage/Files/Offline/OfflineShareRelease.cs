@@ -11,6 +11,9 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
 {
     const string What = "cannot release the domain";
 
+    /// <summary>Runs under the SPM lease, and refuses the release by throwing.</summary>
+    public Func<Task> Check { get; init; } = () => Task.CompletedTask;
+
     /// <returns>False if the domain had no ovirt-spm files.</returns>
     /// <exception cref="Refusal">The domain is in use, or an operation remains open.</exception>
     public async Task<bool> RunAsync(bool wait, CancellationToken stop)
@@ -77,12 +80,20 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
                 throw Refusal.Conflict($"{domain.Path}: {What}: the operation '{operation.Kind}' on volume {operation.Volume} is not "
                     + "complete. 'spm journal show' lists it; start a node to complete it.");
             }
-            LiveMarks.RefuseAny((await domain.Storage.VolumesAsync()).All, $"{domain.Path}: {What}");
+            var volumes = await domain.Storage.VolumesAsync();
+            LiveMarks.RefuseAny(volumes.All, $"{domain.Path}: {What}");
             if (await FileStorage.SettingsAsync(domain.Share) is { } now && now.Pool.Epoch >= fence.Epoch)
             {
                 return new Led<ulong>.EpochNotAbove(now.Pool.Epoch); // R22: the epoch must exceed the stored one
             }
-            return new Led<ulong>.Done(await HandBackAsync(domain.Share, fence));
+            await Check();
+            foreach (var volume in volumes.All)
+            {
+                // libvirt does not restore the owner of a backing file, and we write-protect snapshots.
+                await domain.Share.RestoreAccessAsync(volumes.File(volume.Uuid)!.Path);
+            }
+            var createdLeases = domain.Storage.Settings!.Others.Contains(OfflineShareAdoption.NoExternalLeases);
+            return new Led<ulong>.Done(await HandBackAsync(domain.Share, fence, createdLeases ? [DomainFiles.ExternalLeases] : []));
         }, stop);
     }
 
@@ -102,13 +113,13 @@ sealed class OfflineShareRelease(Func<IShare> open, Action<IReadOnlyList<string>
         }
     }
 
-    static async Task<ulong> HandBackAsync(IShare share, PoolFence fence)
+    static async Task<ulong> HandBackAsync(IShare share, PoolFence fence, params string[] alsoOurs)
     {
         using var entry = fence.Enter();
         var staging = new OfflineStaging(share, fence, What);
         await staging.OpenAsync();
         // Remove the settings first, because no node opens a domain without them.
-        foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Uses, DomainFiles.Reserve])
+        foreach (var file in (string[])[DomainFiles.Settings, DomainFiles.Spm, DomainFiles.Uses, DomainFiles.Reserve, .. alsoOurs])
         {
             if (await share.StatAsync(file) is not null)
             {

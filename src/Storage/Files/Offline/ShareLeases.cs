@@ -55,6 +55,11 @@ sealed class ShareLeases : IOvirtLeases, IDisposable
         {
             foreach (var (file, bytes) in DomainFiles.OfLeases(geometry))
             {
+                if (file == DomainFiles.ExternalLeases && await share.StatAsync(file) is null)
+                {
+                    // oVirt creates none in a local domain.
+                    await share.CreateFileAsync(file, 0);
+                }
                 var there = await share.StatAsync(file)
                     ?? throw Refusal.Damaged(
                         $"{share.Path}: {what}: {file} is missing. Restore it from a backup; an empty file is enough where "
