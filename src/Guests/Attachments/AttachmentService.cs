@@ -90,6 +90,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             wanted = await ActivateAsync(wanted, order, top);
         }
         var layers = chain.Select(host.Volumes.Present).Select(host.Links.Expose).ToList();
+        await BackingPaths.ProvideAsync(host.Links, layers);
         if (order.Link is var (name, depth) && !layers[depth].IsSocket)
         {
             host.Links.Link(name, host.Links.Resolve(layers[depth].Path));

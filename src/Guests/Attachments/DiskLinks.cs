@@ -26,6 +26,9 @@ sealed partial class DiskLinks(string folder, string store)
     /// <summary>G6: the directory is immutable while the node runs, so that libvirt can neither create nor delete files there.</summary>
     public bool Seals { get; init; }
 
+    /// <summary>Opens the target of a link; null where the volumes are not real files or devices.</summary>
+    public Func<string, IImageFile>? OpenImage { get; init; }
+
     /// <summary>What the last <see cref="Inspect"/> has found.</summary>
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
@@ -41,19 +44,34 @@ sealed partial class DiskLinks(string folder, string store)
 
     public string PathOf(string name) => Path.Combine(folder, name);
 
-    public bool Contains(string path) => Path.GetDirectoryName(path) == folder;
+    public bool Contains(string path) => Path.GetDirectoryName(Direct(path)) == folder;
 
     /// <summary>
     /// Whether the path is a file that another program created in this directory, such as libvirt's external snapshot. Its name may look
     /// like a disk's.
     /// </summary>
-    public bool IsForeign(string path) => Contains(path) && !IsOurs(new FileInfo(path));
+    public bool IsForeign(string path) => Contains(path) && !IsOurs(new FileInfo(Direct(path)));
 
     /// <summary>Returns the target of one of these links, or any other path unchanged.</summary>
-    public string Resolve(string path) => Contains(path) ? new FileInfo(path).LinkTarget ?? path : path;
+    public string Resolve(string path) => Contains(path) ? new FileInfo(Direct(path)).LinkTarget ?? path : path;
 
     /// <summary>Links an active volume under its UUID.</summary>
     public DiskLayer Expose(DiskLayer layer) => layer.IsSocket ? layer : layer with { Path = Link($"{layer.Volume}", layer.Path) };
+
+    /// <summary>Makes a backing file name such as <c>../IMAGE/VOLUME</c>, which oVirt wrote until 2016, lead to this directory.</summary>
+    public void AllowBackingName(string name)
+    {
+        lock (gate)
+        {
+            foreach (var image in Detour().Matches($"/{name}").Select(detour => detour.Groups[1].Value))
+            {
+                if (new FileInfo(Path.Combine(store, "..", image)) is { LinkTarget: null } link)
+                {
+                    link.CreateAsSymbolicLink(Path.GetFileName(store));
+                }
+            }
+        }
+    }
 
     /// <returns>The link's path.</returns>
     public string Link(string name, string target)
@@ -151,6 +169,8 @@ sealed partial class DiskLinks(string folder, string store)
         }
     }
 
+    static string Direct(string path) => Detour().Replace(path, "");
+
     static bool IsOurs(FileInfo file) =>
         file.LinkTarget is not null || !file.Exists || Parse(file.Name) is (_, IsDisk: true) && Placeholder.IsUnusedImage(file);
 
@@ -191,6 +211,9 @@ sealed partial class DiskLinks(string folder, string store)
             Unsealed(() => SocketGroup.LetThrough(directory));
         }
     }
+
+    [GeneratedRegex(@"/\.\./([0-9a-f-]{36})(?=/)")]
+    private static partial Regex Detour();
 
     [GeneratedRegex("[^A-Za-z0-9_@-]")]
     private static partial Regex Unsafe();

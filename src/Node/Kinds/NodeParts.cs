@@ -22,6 +22,7 @@ sealed record NodeParts(
     public DiskLinks Links { get; } =
         new(SocketPlace.OfDisks(Sockets, Options.State), Path.Combine(Path.GetFullPath(Options.State), "disks"))
         {
+            OpenImage = ThisHost.OpenImage,
             Seals = SocketPlace.IsPackaged(Options.State),
         };
 

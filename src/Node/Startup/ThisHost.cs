@@ -54,4 +54,6 @@ static class ThisHost
 
     static string InformationalVersion =>
         typeof(ThisHost).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
+
+    public static VolumeOps.Images.IImageFile OpenImage(string path) => ImageFile.Open(path);
 }
