@@ -108,7 +108,7 @@ static class DiskOperations
         disk.Change(content => content.Grow(sizeBytes));
     }
 
-    static void Extend(Operator user, Disk disk)
+    public static void Extend(Operator user, Disk disk)
     {
         var sizeBytes = Math.Min(disk.Top!.AllocatedBytes + ExtentBytes, disk.Content.SizeBytes);
         Retry.Run($"extend {disk.Name}", () => user.Spm($"volume extend {disk} {sizeBytes}", disk.Guest?.Vm.Host));

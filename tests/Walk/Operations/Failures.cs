@@ -22,11 +22,11 @@ static class Failures
         var (pool, random, domain) = (user.Pool, user.Random, user.AnyDomain);
         var spm = pool.Spms[domain];
         var host = random.Pick([spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Vm.Host)]);
-        var isLong = random.OneIn(3) && pool.Layout.LongOutages;
+        var isLong = random.OneIn(2) && pool.Layout.LongOutages;
         var duration = Pool.IoTimeout * ((isLong ? 12 : 0) + 3 * random.NextDouble());
         // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
         Thread.Sleep(pool.Clients.TypicalDuration * (0.3 + 1.3 * random.NextDouble()));
-        if (random.OneIn(3))
+        if (random.Next(4) < (isLong ? 3 : 1))
         {
             // Operations that await the end of the failure, such as a served backup, are then fully established.
             SpinWait.SpinUntil(() => pool.Clients.AreIdle, 5 * pool.Clients.TypicalDuration);

@@ -102,12 +102,12 @@ static class SpaceOperations
     static void RestoreMetadata(Operator user)
     {
         var (lun, dump) = (user.Pool.Location(Pool.Main), $"tmp/dump{user.Seed}");
+        user.Finish($"metadata dump --lun {lun} {(user.Pool.HasExtraLun ? "--lun dev/extra" : "")} --output {dump}");
+        // A dump is older than its restore, so disks grow in between.
+        user.Pool.Disks.FindAll(disk => disk is { IsThin: true, Domain: Pool.Main } && user.Random.OneIn(2))
+            .ForEach(disk => DiskOperations.Extend(user, disk));
         user.Pool.Disks.ForEach(disk => GuestOperations.Stop(user, disk));
-        Offline(user, () =>
-        {
-            user.Finish($"metadata dump --lun {lun} {(user.Pool.HasExtraLun ? "--lun dev/extra" : "")} --output {dump}");
-            user.Finish($"metadata restore --lun {lun} --file {dump} --wait --yes");
-        });
+        Offline(user, () => user.Finish($"metadata restore --lun {lun} --file {dump} --wait --yes"));
     }
 
     static void Offline(Operator user, Action action) =>
