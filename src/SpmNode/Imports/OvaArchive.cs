@@ -1,5 +1,4 @@
 using System.Formats.Tar;
-using System.Xml;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Qemu;
 
@@ -26,7 +25,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         try
         {
             await using var file = File.OpenRead(path);
-            await using var tar = IsUnpacked ? null : await ReadMembersAsync(new TarReader(file));
+            if (!IsUnpacked)
+            {
+                ReadMembers(file);
+            }
             var descriptor = IsUnpacked ? file : OfType(".ovf") ?? throw Refusal.Damaged(
                 $"{name} cannot be read as an OVA: it has no .ovf descriptor. If it holds a disk image, specify that image's format.");
             var disk = Choose(OvfDisk.AllOf(descriptor));
@@ -40,7 +42,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             throw Refusal.Unsupported(
                 $"{name} has sparse or special tar members. Unpack it with 'tar -xf', and import its .ovf file with --format ova.");
         }
-        catch (Exception failed) when (failed is InvalidDataException or EndOfStreamException or XmlException or OverflowException)
+        catch (Exception failed) when (failed is InvalidDataException or EndOfStreamException or OverflowException)
         {
             throw Refusal.Damaged($"{name} cannot be read as an OVA: "
                 + $"{(failed is EndOfStreamException ? "it is truncated" : failed.Message.TrimEnd('.'))}. Download or export it again.");
@@ -51,11 +53,11 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         }
     }
 
-    async Task<TarReader> ReadMembersAsync(TarReader tar)
+    void ReadMembers(Stream archive)
     {
         try
         {
-            while (members.Count < MaxEntries && await tar.GetNextEntryAsync(copyData: false, stop) is { } entry)
+            foreach (var entry in TarMembers.Of(archive).Take(MaxEntries))
             {
                 // Reject sparse members: TarReader would return the sparse map and the packed extents as the content.
                 if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(key => key.Contains(".sparse.", StringComparison.Ordinal)))
@@ -67,9 +69,8 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                     members[$"/{entry.Name}"] = data;
                 }
             }
-            return tar;
         }
-        catch (Exception foreign) when (foreign is InvalidDataException or OverflowException && members.Count == 0)
+        catch (InvalidDataException) when (members.Count == 0)
         {
             throw Refusal.Damaged(
                 $"{name} cannot be read as an OVA: it is not a tar archive. Unpack a zip file first; for a disk, specify its format.");

@@ -1,4 +1,3 @@
-using System.Xml;
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 
@@ -10,15 +9,11 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <param name="HasParent">Whether the disk holds only the differences from another disk of the descriptor.</param>
 sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool IsChunked, long? FileBytes, bool HasParent)
 {
-    const int LongestDescriptor = 16 << 20;
-
     public string File => Path.GetFileName(Uri.UnescapeDataString(Href));
 
     public static List<OvfDisk> AllOf(Stream descriptor)
     {
-        // Let the byte order mark determine the encoding: editors change it without updating the XML declaration.
-        using var reader = XmlReader.Create(new StreamReader(descriptor), new() { MaxCharactersInDocument = LongestDescriptor });
-        var elements = XDocument.Load(reader).Descendants().ToLookup(element => element.Name.LocalName);
+        var elements = OvfText.Load(descriptor).Descendants().ToLookup(element => element.Name.LocalName);
         var (byId, byHref) = (elements["File"].ToLookup(one => Value(one, "id")), elements["File"].ToLookup(one => Value(one, "href")));
         return
         [
