@@ -35,14 +35,14 @@ public sealed class ShareAdoptionTests
         {
             await pool.AskAsync(new CreateVolumeRequest(made, null, 1 << 20, "raw", "new"));
         }
-        Assert.True(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
+        Assert.True(await new DirectoryPlace(share.Path).HandBackAsync(new(Yes: true, Wait: false), default));
 
         var after = share.Snapshot();
         // Versions of leases only grow, for sanlock, too. Where oVirt has none, none are left.
         string[] leases = type == "NFS" ? ["dom_md/ids", "dom_md/leases"] : [];
         Assert.Equal(before.Where(file => !leases.Contains(file.Key)).ToHashSet(), after.Where(file => !leases.Contains(file.Key) && before.ContainsKey(file.Key)).ToHashSet());
         Assert.Equal(["", "", ".lease", ".meta"], after.Keys.Except(before.Keys).Select(file => Path.GetFileName(file).Replace(made, "", StringComparison.Ordinal)).Select(name => Guid.TryParse(name, out _) ? "" : name).Order());
-        Assert.False(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
+        Assert.False(await new DirectoryPlace(share.Path).HandBackAsync(new(Yes: true, Wait: false), default));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class ShareAdoptionTests
         Assert.True(File.Exists(share.At("dom_md/spm.conf")));
         File.Delete(share.At("dom_md/spm.conf"));
 
-        Assert.True(await new DirectoryPlace(share.Path).ReleaseAsync(wait: false, default));
+        Assert.True(await new DirectoryPlace(share.Path).HandBackAsync(new(Yes: true, Wait: false), default));
         Assert.Equal(["ids", "inbox", "leases", "metadata", "outbox", "xleases"], Directory.EnumerateFileSystemEntries(share.At("dom_md")).Select(Path.GetFileName).Order());
     }
 

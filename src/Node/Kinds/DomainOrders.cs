@@ -29,3 +29,7 @@ sealed record Adoption(AdoptionOptions Options, bool HasWatchdogTimeout, string?
         }
     }
 }
+
+/// <summary>The options of <c>spm domain release</c>.</summary>
+/// <param name="Force">Release the domain even if oVirt's VM definitions do not match its disks.</param>
+sealed record Release(bool Yes, bool Wait, bool Force = false);

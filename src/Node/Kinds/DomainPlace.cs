@@ -51,7 +51,10 @@ abstract class DomainPlace
 
     /// <summary>Runs <c>spm domain release</c>.</summary>
     /// <returns>The result, for the user.</returns>
-    public virtual Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop) => throw Lacks("'spm domain release'");
+    public virtual Task<string> ReleaseAsync(Release release, CancellationToken stop) => throw Lacks("'spm domain release'");
+
+    /// <summary>Reads oVirt's VM definitions, without writing to the domain.</summary>
+    public virtual Task<OvirtInventory> ReadOvirtAsync() => throw Lacks("'spm ovirt'");
 
     /// <summary>Changes T and W while no node runs; null keeps a value.</summary>
     public virtual Task SetTimeoutsAsync(int? ioSeconds, int? watchdogSeconds, bool wait, CancellationToken stop) =>

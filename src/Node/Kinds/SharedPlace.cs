@@ -95,6 +95,9 @@ abstract class SharedPlace : DomainPlace
         }
     }
 
+    protected async Task CheckReturnAsync(Release release) =>
+        OvirtReturn.Check(await ReadOvirtAsync(), release.Force, CommandPorts.Offline().Report);
+
     protected virtual PoolHooks Hooks() => new(ThisHost.Hooks(), null);
 
     /// <summary>As <see cref="OpenOffline"/>, without hooks.</summary>

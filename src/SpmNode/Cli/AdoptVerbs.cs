@@ -55,15 +55,17 @@ static class AdoptVerbs
     public static Command Release()
     {
         var yes = new Option<bool>("--yes") { Description = "required, because no node can serve the domain afterwards" };
+        var force = new Option<bool>("--force") { Description = "release it even if oVirt's VM definitions do not match the disks" };
         var command = new Command("release", "Return a domain to oVirt by removing what 'spm domain adopt' added. Refused while a host "
             + "uses the domain or a volume is active.")
         {
-            lun, yes, wait, sectorSize,
+            lun, yes, force, wait, sectorSize,
         };
         command.SetAction(async (parsed, stop) =>
         {
             var place = StorageKinds.Find(parsed.Location(lun)!, parsed.GetValue(sectorSize));
-            Console.Out.WriteLine(await place.ReleaseAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop));
+            var release = new Release(parsed.GetValue(yes), parsed.GetValue(wait), parsed.GetValue(force));
+            Console.Out.WriteLine(await place.ReleaseAsync(release, stop));
         });
         return command.In(DomainScope.Storage);
     }

@@ -31,9 +31,9 @@ sealed class ThinPlace(string group) : LocalPlace
         Output.Print(adoption.Json, reply, Sentence(plan, yes));
     }
 
-    public override async Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop)
+    public override async Task<string> ReleaseAsync(Release release, CancellationToken stop)
     {
-        await ThinDomain.ReleaseAsync(group, yes, TemplateServing.Servers, stop);
+        await ThinDomain.ReleaseAsync(group, release.Yes, TemplateServing.Servers, stop);
         return $"{Path} is no longer a domain. 'spm domain adopt --domain {Path} --yes' finds its volumes again.";
     }
 

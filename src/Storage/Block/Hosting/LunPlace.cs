@@ -77,7 +77,16 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
             + "'spm domain release' returns it to oVirt.");
     }
 
-    public override async Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop)
+    public override async Task<OvirtInventory> ReadOvirtAsync()
+    {
+        using var lun = Open(readOnly: true);
+        var view = await new LunReader(lun).ViewAsync();
+        return await OvirtInventory.ReadAsync(view.Domain.Uuid, async () => (view = await new LunReader(lun).ViewAsync()).Volumes,
+            (store, buffer) => view.ImageOf(store) is { } image && image.SizeBytes >= buffer.Length ? image.ReadAsync(0, buffer).AsTask()
+                : throw new IOException("it is truncated, or on a LUN that this host cannot see"));
+    }
+
+    public override async Task<string> ReleaseAsync(Release release, CancellationToken stop)
     {
         using (var device = Open(readOnly: true))
         {
@@ -86,13 +95,14 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
             {
                 return $"domain {domain.Uuid} has no volume 'spm'; nothing to do.";
             }
-            if (!yes)
+            if (!release.Yes)
             {
+                await CheckReturnAsync(release);
                 throw Refusal.Conflict($"{Path}: the host records, activation maps and journal of domain {domain.Uuid} would be "
                     + "deleted; its volumes would be kept. Use --yes to proceed.");
             }
         }
-        await OfflineRelease.RunAsync(() => Open(), CommandPorts.Offline(), wait, stop);
+        await OfflineRelease.RunAsync(() => Open(), CommandPorts.Offline(), release.Wait, () => CheckReturnAsync(release), stop);
         return $"{Path} belongs to oVirt again. 'spm domain adopt' prepares it for spm once more.";
     }
 
@@ -152,7 +162,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         }
         foreach (var holder in held)
         {
-            Console.Out.WriteLine($"Not possible yet: {holder.Name} is in use.");
+            Console.Out.WriteLine($"Not possible yet: {holder.Name} is in use. If it is powered off, add --wait.");
         }
         Console.Out.WriteLine("Nothing was written. Use --yes to proceed.");
     }

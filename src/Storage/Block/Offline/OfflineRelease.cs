@@ -14,8 +14,9 @@ static class OfflineRelease
     const string What = "cannot release the domain";
 
     /// <param name="open">Opens the LUN. Each phase opens it separately, so that it acquires and releases its own locks.</param>
+    /// <param name="check">Runs under the SPM lease, and refuses the release by throwing.</param>
     /// <exception cref="Refusal">The domain is in use, an operation remains open, or oVirt does not support its geometry.</exception>
-    public static async Task RunAsync(Func<ILun> open, OfflinePorts ports, bool wait, CancellationToken stop)
+    public static async Task RunAsync(Func<ILun> open, OfflinePorts ports, bool wait, Func<Task> check, CancellationToken stop)
     {
         using (var lun = open())
         {
@@ -31,10 +32,10 @@ static class OfflineRelease
             await using var ended = await OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
         }
         using var last = open();
-        await HandBackAsync(last, ports, wait, stop);
+        await HandBackAsync(last, ports, wait, check, stop);
     }
 
-    static async Task HandBackAsync(ILun lun, OfflinePorts ports, bool wait, CancellationToken stop)
+    static async Task HandBackAsync(ILun lun, OfflinePorts ports, bool wait, Func<Task> check, CancellationToken stop)
     {
         var domain = await PoolDomain.OpenAsync(lun);
         var use = new DomainUse(domain, ports.BootClock);
@@ -44,6 +45,7 @@ static class OfflineRelease
         {
             await use.RefuseNewcomersAsync(What, spm.Membership.Identity.HostId);
             LiveMarks.RefuseAny((await LunReader.ViewAsync(domain)).Volumes, $"{lun.Path}: {What}");
+            await check();
             using var entry = fence.Enter();
             return await CommitAsync(lun, domain, ports, fence);
         }, stop);

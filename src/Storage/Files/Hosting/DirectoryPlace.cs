@@ -89,26 +89,39 @@ sealed class DirectoryPlace(string path) : SharedPlace
         return await OfflineShareAdoption.RunAsync(share, CommandPorts.Offline(), options, stop);
     }
 
-    public override async Task<string> ReleaseAsync(bool yes, bool wait, CancellationToken stop)
+    public override async Task<OvirtInventory> ReadOvirtAsync()
     {
-        if (!yes)
+        using var share = Open();
+        var storage = await FileStorage.OpenAsync(share);
+        return await OvirtInventory.ReadAsync(storage.Uuid, async () => (await storage.VolumesAsync()).All, async (store, buffer) =>
+        {
+            using var file = ImageFile.Open($"{path}/{FileVolume.PathIn($"{store.Slot!.Image}", store.Name)}");
+            await (file.SizeBytes >= buffer.Length ? file.ReadAsync(0, buffer) : throw new IOException("it is truncated"));
+        });
+    }
+
+    public override async Task<string> ReleaseAsync(Release release, CancellationToken stop)
+    {
+        if (!release.Yes)
         {
             using var share = Open();
             var uuid = (await FileStorage.OpenAsync(share)).Uuid;
             if (await OfflineShareRelease.HasSpmFilesAsync(share))
             {
+                await CheckReturnAsync(release);
                 throw Refusal.Conflict($"{path}: the host records and journal of domain {uuid} would be deleted; its volumes would be "
                     + "kept. Use --yes to proceed.");
             }
         }
-        return await ReleaseAsync(wait, stop)
+        return await HandBackAsync(release, stop)
             ? $"{path} belongs to oVirt again. 'spm domain adopt' prepares it for spm once more."
             : $"{path} contains no spm data; nothing to do.";
     }
 
     /// <returns>False if the domain contains no spm data.</returns>
-    public Task<bool> ReleaseAsync(bool wait, CancellationToken stop) =>
-        new OfflineShareRelease(Open, empty => OvirtLocalLock.Restore(path, empty), CommandPorts.Offline()).RunAsync(wait, stop);
+    public Task<bool> HandBackAsync(Release release, CancellationToken stop) =>
+        new OfflineShareRelease(Open, empty => OvirtLocalLock.Restore(path, empty), CommandPorts.Offline())
+            { Check = () => CheckReturnAsync(release) }.RunAsync(release.Wait, stop);
 
     public override async Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop)
     {
@@ -159,7 +172,8 @@ sealed class DirectoryPlace(string path) : SharedPlace
         [
             $"domain {storage.Uuid}, version {storage.Description.Version}, in {path}. 'spm domain adopt --yes' would add:",
             .. OfflineShareAdoption.Added.Select(file => $"  {file}"), .. notes.Select(note => $"Note: {note}"),
-            .. held.Select(holder => $"Not possible yet: {holder} is in use."), "Nothing was written. Use --yes to proceed.",
+            .. held.Select(holder => $"Not possible yet: {holder} is in use. If it is powered off, add --wait."),
+            "Nothing was written. Use --yes to proceed.",
         ];
         var reply = new AdoptionReply(
             $"{storage.Uuid}", Adopted: false, Written: false, Notes: notes, InTheWay: held, Files: OfflineShareAdoption.Added);
