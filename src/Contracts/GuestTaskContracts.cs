@@ -124,7 +124,7 @@ public abstract record PeerStep
 
 /// <param name="Path">The path of a move's target.</param>
 /// <param name="State">The migration status, as reported by QEMU.</param>
-/// <param name="Runs">The guest is not paused.</param>
+/// <param name="Runs">The guest is running, or is to be resumed as soon as its storage allows.</param>
 /// <param name="Below">The volumes below a move's target, from the top down.</param>
 public sealed record PeerReply(
     string? Path = null, bool IsDevice = false, bool IsFile = false, string? State = null, double Progress = 0, string? Error = null,

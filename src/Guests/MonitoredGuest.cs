@@ -91,7 +91,8 @@ sealed class MonitoredGuest
                 wasOnError = state.IsPausedOnError;
                 log.Write(wasOnError ? LogLevel.Warning : LogLevel.Information, $"guest '{Name}' " + (wasOnError
                     ? $"is paused on a storage error; its resume behavior is {ResumeBehaviors.Name(state.Policy.Behavior)}"
-                    : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}" : state.Detail));
+                    : state.Connected ? $"is no longer paused on a storage error: {state.RunStatus}"
+                    : state.Detail is "" ? "has disconnected while it was paused" : state.Detail));
             }
             foreach (var disk in state.Disks.Where(disk => disk.LastLatency is not null))
             {

@@ -19,6 +19,19 @@ public sealed class MigrationCrashTests
         AssertOutcome(world, victim);
     });
 
+    [Fact]
+    public void A_guest_that_its_storage_had_paused_runs_after_a_migration_or_its_failure() => GuestWorld.ForEachStep((world, step) =>
+    {
+        world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+        var source = world.Source.StartQemu("io-error");
+        world.Await(world.Spm.CallAsync(node => node.GuestTasks!.PrepareMigrationAsync("db")));
+        world.Spm.StartQemu("inmigrate");
+        world.Await(world.Spm.CallAsync(node => node.GuestTasks!.BeginAsync(new GuestWork.Migrate("tcp:host1:1") { Guest = "vm" })));
+        world.RunUntil(() => source.Migration == "completed", "the switchover");
+        world.CrashAt(step, world.Spm.Qemu!.Kill);
+        AssertOutcome(world, "destination QEMU");
+    });
+
     [Theory, MemberData(nameof(Victims))]
     public void A_migration_by_a_manager_survives_a_crash_at_each_step(string victim) => GuestWorld.ForEachStep((world, step) =>
     {

@@ -122,4 +122,11 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             + $"the pool has {string.Join(" on ", known)}. Undo what another program changed in QEMU, "
             + "or start the guest with the output of 'spm volume activate'.");
     }
+
+    /// <summary>
+    /// Whether the guest is paused only by its storage. A migration carries that state over without the devices' errors, so the watch would
+    /// never resume it. If the cause persists, the resumed guest pauses again, with an error that the watch handles.
+    /// </summary>
+    public bool ResumesFrom(string runStatus) => runStatus == "io-error"
+        && (Watch.State.Policy.Behavior == ResumeBehavior.AutoResume || Watch.State.Disks.Any(disk => disk.PausedForSpace));
 }

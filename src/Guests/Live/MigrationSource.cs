@@ -13,7 +13,8 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
     {
         var guest = await search.WithAsync(disks) ?? throw Unwatched;
         var (status, progress, error) = await guest.Orders.MigrationAsync();
-        return new PeerReply(State: status, Progress: progress, Error: error, Runs: await guest.Orders.RunStatusAsync() == "running");
+        var runStatus = await guest.Orders.RunStatusAsync();
+        return new PeerReply(State: status, Progress: progress, Error: error, Runs: runStatus == "running" || guest.ResumesFrom(runStatus));
     }
 
     public async Task SendAsync(PeerStep.Send asked)

@@ -91,7 +91,7 @@ sealed class MigrationFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             return;
         }
-        if (Work.Note.MustContinue)
+        if (Work.Note.MustContinue || Work.Note.IsForeign && guest.ResumesFrom(await guest.Orders.RunStatusAsync()))
         {
             await guest.Orders.RunAsync("cont");
         }
