@@ -18,7 +18,7 @@ static class DoctorVerb
         command.SetAction(async parsed =>
         {
             var file = parsed.GetValue(config) ?? DomainRoute.Current?.Chosen?.Local?.File;
-            var findings = new List<Finding>();
+            var findings = FormerHostCheck.Run().ToList();
             await using var node = CommonOptions.NodeAt(parsed, url, RequestTimeout);
             try
             {
