@@ -49,6 +49,38 @@ sealed class OvirtShare : IDisposable
 
     public string At(string path) => System.IO.Path.Combine(Path, path);
 
+    public string FileOf(int disk, int layer) => At($"images/{OvfSample.Image(disk)}/{OvfSample.Volume(disk, layer)}");
+
+    /// <summary>Adds a volume of 8 MiB, whose file is empty. A base is raw.</summary>
+    /// <param name="changes">Lines that replace those with the same key.</param>
+    public void AddLayer(int disk, int layer, int parent, params string[] changes)
+    {
+        Directory.CreateDirectory(System.IO.Path.GetDirectoryName(FileOf(disk, layer))!);
+        string[] lines =
+        [
+            .. changes, $"CAP={8 << 20}", "CTIME=1500000000", "DESCRIPTION=", "DISKTYPE=2", $"DOMAIN={Uuid}", "LEGALITY=LEGAL", "TYPE=SPARSE",
+            $"FORMAT={(parent == 0 ? "RAW" : "COW")}", $"IMAGE={OvfSample.Image(disk)}", $"PUUID={OvfSample.Volume(disk, parent)}",
+            "VOLTYPE=LEAF", "EOF",
+        ];
+        File.WriteAllLines($"{FileOf(disk, layer)}.meta", lines.DistinctBy(line => line.Split('=')[0]));
+        using var data = File.Create(FileOf(disk, layer));
+        data.SetLength(8 << 20);
+    }
+
+    public void AddChain(int disk, int layers)
+    {
+        for (var layer = 1; layer <= layers; layer++)
+        {
+            AddLayer(disk, layer, layer - 1, $"VOLTYPE={(layer == layers ? "LEAF" : "INTERNAL")}");
+        }
+    }
+
+    public void AddStore(int disk, byte[] archive, string updated = "true")
+    {
+        AddLayer(disk, 1, 0, $$"""DESCRIPTION={"Updated":{{updated}},"Size":{{archive.Length}},"Disk Description":"OVF_STORE"}""");
+        File.WriteAllBytes(FileOf(disk, 1), archive);
+    }
+
     /// <summary>Every file with its content's hash, and every folder.</summary>
     public IReadOnlyDictionary<string, string> Snapshot() => Directory.EnumerateFileSystemEntries(Path, "*", SearchOption.AllDirectories)
         .ToDictionary(entry => System.IO.Path.GetRelativePath(Path, entry), entry => Directory.Exists(entry) ? "" : Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(entry))));

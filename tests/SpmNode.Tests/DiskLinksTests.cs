@@ -38,4 +38,17 @@ public sealed class DiskLinksTests : IDisposable
             Assert.Contains(links.Warnings, warning => warning.Text.Contains(file.Key, StringComparison.Ordinal));
         });
     }
+
+    [Fact]
+    public void A_backing_name_with_image_directories_leads_to_the_link_of_its_volume()
+    {
+        var (links, volume, image) = (new DiskLinks($"{root}/disks", $"{root}/disks"), Guid.NewGuid(), Guid.NewGuid());
+        var name = $"../{image}/../{image}/{volume}";
+        File.WriteAllText($"{root}/data", "base");
+        links.Link($"{volume}", $"{root}/data");
+
+        links.AllowBackingName(name);
+
+        Assert.Equal(("base", $"{root}/data"), (File.ReadAllText(links.PathOf(name)), links.Resolve(links.PathOf(name))));
+    }
 }

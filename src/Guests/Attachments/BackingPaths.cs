@@ -19,7 +19,7 @@ static class BackingPaths
                 using var image = open(layer.Path);
                 links.AllowBackingName((await Qcow2Image.OpenAsync(image)).Extensions.BackingFile ?? "");
             }
-            catch (Exception unreadable) when (unreadable is IOException or Refusal or Qcow2Refused)
+            catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException or Refusal or Qcow2Refused)
             {
                 // libvirt reports the failure if it needs that header.
             }

@@ -231,6 +231,26 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
     }
 
     [Fact]
+    public async Task Named_leases_work_in_a_fragmented_xleases_and_a_deleted_leftover_leaves_no_dangling_tag()
+    {
+        using var domain = await templates.CopyAsync();
+        var (lvm, top) = (domain.Lun.Lvm, OvirtVolume.Usual[2]);
+        lvm.MustRun("lvreduce", "-f", "--autobackup", "n", "-l", "1", $"{OvirtDomain.Uuid}/xleases");
+        var merged = top with { Name = $"{Guid.NewGuid()}", Slot = 4, Role = "INTERNAL", Extents = 7 };
+        await domain.AddAsync(merged);
+        lvm.MustRun("lvextend", "--autobackup", "n", "-l", "8", $"{OvirtDomain.Uuid}/xleases", $"{domain.Path}:100-106");
+        lvm.MustRun("lvchange", "--autobackup", "n", "--deltag", $"PU_{top.Parent}", "--addtag", $"PU_{merged.Name}",
+            $"{OvirtDomain.Uuid}/{top.Name}");
+
+        (await CliSpm.RunAsync([.. Adopt, "--lun", domain.Path, "--yes"])).Succeeded();
+        (await CliSpm.RunAsync("lease", "create", "--name", "vm", "--lun", domain.Path)).Succeeded();
+        (await CliSpm.RunAsync("volume", "delete", merged.Name, "--lun", domain.Path)).Succeeded();
+
+        await domain.SanlockAsync("read_leader", "-r", $"{OvirtDomain.Uuid}:vm:{domain.Lun.Image}:{domain.OffsetOf("xleases") + (3 << 20)}");
+        Assert.Contains($"PU_{top.Parent}", lvm.MustRun("lvs", "-o", "lv_tags", $"{OvirtDomain.Uuid}/{top.Name}").Output);
+    }
+
+    [Fact]
     public async Task What_cannot_be_adopted_is_said_before_anything_is_written()
     {
         using var full = await templates.CopyAsync();

@@ -126,7 +126,7 @@ sealed class OvirtDomain : IDisposable
     }
 
     /// <summary>LV, tags, image, slot, lease: in oVirt's order.</summary>
-    async Task AddAsync(OvirtVolume volume)
+    public async Task AddAsync(OvirtVolume volume)
     {
         var lv = $"{Uuid}/{volume.Name}";
         Lun.Lvm.MustRun("lvcreate", "-an", "-Zn", "-Wn", "--autobackup", "n", "--contiguous", "n", "-l", $"{volume.Extents}", "--addtag", "OVIRT_VOL_INITIALIZING", "-n", volume.Name, Uuid);
