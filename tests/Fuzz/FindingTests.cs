@@ -19,6 +19,16 @@ public sealed class FindingTests
         Assert.InRange(GC.GetTotalAllocatedBytes() - before, 0, 1 << 30);
     }
 
+    [Theory]
+    [InlineData("00000000001000000001", "E0000000001000000001")] // an export size that is negative as a signed number
+    [InlineData("000000000000000800000008", "000000000000000400000008")] // a hole that overlaps the data, and leaves a gap
+    public async Task An_impossible_reply_of_an_NBD_server_fails_the_request(string valid, string invalid)
+    {
+        using var target = new NbdTarget();
+
+        Assert.False(await target.AcceptsAsync(Convert.FromHexString(Convert.ToHexString(target.Seeds().Last()).Replace(valid, invalid))));
+    }
+
     static byte[] Ova(string descriptor)
     {
         using var archive = new MemoryStream();

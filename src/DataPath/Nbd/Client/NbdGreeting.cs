@@ -58,6 +58,10 @@ static class NbdGreeting
             throw new IOException($"the NBD server refused export '{export}': error {last & ~ErrorBit} {Encoding.UTF8.GetString(why)}");
         }
         var size = InfoOf(replies, Export) ?? throw new IOException($"the NBD server opened '{export}' without reporting its size");
+        if (BinaryPrimitives.ReadInt64BigEndian(size.AsSpan(2)) < 0)
+        {
+            throw new IOException($"the NBD server reports a size of 8 EiB or more for '{export}'");
+        }
         var block = InfoOf(replies, BlockSize) is { } sizes ? BinaryPrimitives.ReadUInt32BigEndian(sizes.AsSpan(2)) : 1;
         var largest = InfoOf(replies, BlockSize) is { Length: >= 14 } limits
             ? Math.Min(BinaryPrimitives.ReadUInt32BigEndian(limits.AsSpan(10)), DefaultMaxBytes) : DefaultMaxBytes;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.DataPath.Nbd.Client;
 
@@ -28,7 +29,9 @@ sealed class NbdPending(long offset, Memory<byte> target)
 
     readonly List<NbdExtent> extents = [];
     uint error;
-    int receivedBytes;
+
+    /// <summary>Counting bytes is not enough: overlapping chunks would leave the buffer's previous content in the gap.</summary>
+    Coverage? received;
 
     public Memory<byte> Target => target;
 
@@ -55,7 +58,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
         {
             return false;
         }
-        if (error == 0 && receivedBytes < target.Length)
+        if (error == 0 && (received?.CoveredBytes ?? 0) is var receivedBytes && receivedBytes < target.Length)
         {
             throw new IOException($"the NBD server sent {receivedBytes} of {target.Length} bytes at {offset}");
         }
@@ -93,7 +96,7 @@ sealed class NbdPending(long offset, Memory<byte> target)
         {
             throw new IOException($"the NBD server sent {length} bytes at {at} that were not requested");
         }
-        receivedBytes += (int)length;
+        (received ??= new(target.Length)).Add(at - offset, length);
         return target.Slice((int)(at - offset), (int)length);
     }
 
