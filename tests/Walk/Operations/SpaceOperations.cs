@@ -18,7 +18,7 @@ static class SpaceOperations
         new("remove-lun", RemoveLun) { When = pool => pool.HasExtraLun, Locks = ["space", "chains"], After = "add-lun" },
         new("repair-label", RepairLabel) { Scope = Scope.Everything, Requires = ("domain", "repair") },
         new("repair-metadata", RepairMetadata) { Scope = Scope.Everything, Requires = ("domain", "repair") },
-        new("restore-metadata", RestoreMetadata) { Scope = Scope.Everything },
+        new("restore-metadata", RestoreMetadata) { Scope = Scope.Everything, Weight = 9 },
     ];
 
     public static bool IsBallast(Volume volume) => volume.Alias == "filler-ballast";
