@@ -80,16 +80,17 @@ public sealed class LongLivedDomainTests
     [InlineData(2, 2, "CAP=8388608", null)]
     [InlineData(1, 3, "CAP=8388608", "would start on old data")]
     [InlineData(3, 2, "CAP=8388608", "has lost a volume")]
+    [InlineData(1, 1, "SPM_SNAPSHOT=1", "has another top")]
     [InlineData(1, 0, "", "was deleted")]
     [InlineData(2, 2, "CAP=2147483648", "was enlarged")]
-    public async Task A_release_compares_each_definition_with_its_chain(int defined, int stored, string capacity, string? difference)
+    public async Task A_release_compares_each_definition_with_its_chain(int defined, int stored, string lineOfTop, string? difference)
     {
         using var share = await OvirtShare.CreateAsync("LOCALFS");
         share.AddStore(9, OvfSample.Store(new OvfSample(1, "web").WithDisk(1, "os", defined).WithDisk(2, "far", domain: $"{Guid.Empty}")));
         if (stored > 0)
         {
             share.AddChain(1, stored);
-            share.AddLayer(1, stored, stored - 1, capacity);
+            share.AddLayer(1, stored, stored - 1, lineOfTop);
         }
         var (domain, reports) = (await new DirectoryPlace(share.Path).ReadOvirtAsync(), new List<string>());
 

@@ -39,7 +39,8 @@ static class OvirtReturn
         {
             return "was deleted or moved between domains";
         }
-        foreach (var top in VolumeReference.TopsOf(disk.Image, layers.Values))
+        var tops = VolumeReference.TopsOf(disk.Image, layers.Values);
+        foreach (var top in tops)
         {
             var chain = OvirtNames.LayersOf(top, layers.GetValueOrDefault);
             if (chain.FindIndex(layer => layer.Uuid == disk.Top) is > 0 and var depth)
@@ -50,6 +51,7 @@ static class OvirtReturn
             }
         }
         return !disk.SnapshotIds.Keys.All(layers.ContainsKey) ? "has lost a volume through a merge, revert or compaction"
+            : tops.All(top => top.Uuid != disk.Top) ? "has another top volume, as after a restore, so the VM would start on old data"
             // The OVF rounds sizes up to GiB.
             : layers[disk.Top].Slot?.CapacityBytes > (long?)disk.Element.Number("size") << 30 ? "was enlarged"
             : null;
