@@ -34,9 +34,14 @@ sealed class ImageFacts(ImageWork work)
             throw Refusal.Unavailable(
                 $"volume {volume.Name} is part of an unfinished operation. 'spm journal show' shows what it is waiting for.");
         }
+        if (change.SnapshotTime is { } time && (slot.Role != VolumeRole.Internal || time is < 0 or > uint.MaxValue))
+        {
+            throw Refusal.Invalid("snapshotTime must be a Unix time in seconds, and applies only to a lower layer of a disk.");
+        }
         VolumeSlot Changed(VolumeSlot now)
         {
             var next = now with { Description = change.Description ?? now.Description, Legality = legality ?? now.Legality };
+            next = change.SnapshotTime is { } taken ? next.AsSnapshot(taken) : next;
             return change.NextGeneration || change.ExpectedGeneration is not null ? next.WithNextGeneration() : next;
         }
         if (change.Description is null)
