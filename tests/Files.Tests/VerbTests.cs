@@ -317,4 +317,14 @@ public sealed class VerbTests
         Tool.Run("tar", "-S", "-cf", packed, "-C", Path.GetDirectoryName(file)!, Path.GetFileName(file));
         return packed;
     }
+
+    [Fact]
+    public async Task Abandoning_an_operation_that_has_already_ended_succeeds()
+    {
+        using var share = await TestShare.CreateAsync();
+        var spm = await share.LeadAsync();
+        var end = new LiveStep.End(LiveEnding.Abandoned) { Task = "3-813697b88c2f949c" };
+
+        Assert.Equal(end.Task, (await spm.AskAsync(end)).Task);
+    }
 }

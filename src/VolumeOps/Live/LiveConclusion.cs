@@ -29,7 +29,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         var involved = Involved(operation);
         using var locked = work.Locks.Take(involved.Select(volume => volume.Uuid));
         List<Func<Task>> last = [];
-        await using (how == LiveEnding.Abandoned ? await work.HoldAsync(involved) : null)
+        await using (how == LiveEnding.Abandoned && involved is not [] ? await work.HoldAsync(involved) : null)
         {
             var marked = Marked(operation);
             var isDecided = marked.Count > 0 && await IsDecidedAsync(marked);
