@@ -240,7 +240,8 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     /// <param name="Legality"><c>legal</c> or <c>illegal</c>. An illegal volume cannot be activated.</param>
     /// <param name="NextGeneration">Increment the generation, so that requests that expect the old one are refused.</param>
     /// <param name="Resets">Local domains only: reset the volume to its template on each activation.</param>
-    public sealed record Set(string? Description = null, string? Legality = null, bool NextGeneration = false, bool? Resets = null) : VolumeChange
+    public sealed record Set(
+        string? Description = null, string? Legality = null, bool NextGeneration = false, bool? Resets = null) : VolumeChange
     {
         /// <summary>With a description, for a volume that has a child: label it as a snapshot taken at this Unix time.</summary>
         public long? SnapshotTime { get; init; }

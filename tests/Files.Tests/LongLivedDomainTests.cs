@@ -16,7 +16,8 @@ public sealed class LongLivedDomainTests
 {
     [Theory]
     [InlineData("""{"DiskAlias":"6200fc0072006f00","Enc":"1"}""", "büro", """{"DiskAlias":"cafe"}""")]
-    [InlineData("""{"DiskAlias":"fc00","DiskDescription":"fc00","Enc":3}""", "ü", """{"DiskAlias":"cafe","DiskDescription":"fc00","Enc":"2"}""")]
+    [InlineData("""{"DiskAlias":"fc00","DiskDescription":"fc00","Enc":3}""", "ü",
+        """{"DiskAlias":"cafe","DiskDescription":"fc00","Enc":"2"}""")]
     [InlineData("""{"DiskAlias":"db01","Enc":"2"}""", "db01", """{"DiskAlias":"cafe","Enc":"2"}""")]
     [InlineData("""{"DiskAlias":"plain","Enc":"1"}""", "plain", """{"DiskAlias":"cafe"}""")]
     public void An_encoded_alias_is_decoded_and_a_new_one_is_plain(string description, string alias, string renamed) =>
@@ -27,7 +28,8 @@ public sealed class LongLivedDomainTests
     {
         using var share = await OvirtShare.CreateAsync("LOCALFS");
         share.AddChain(1, 1);
-        File.WriteAllText($"{share.FileOf(1, 1)}.meta", File.ReadAllText($"{share.FileOf(1, 1)}.meta").Replace("CAP=8388608", "SIZE=16384"));
+        File.WriteAllText(
+            $"{share.FileOf(1, 1)}.meta", File.ReadAllText($"{share.FileOf(1, 1)}.meta").Replace("CAP=8388608", "SIZE=16384"));
         share.AddStore(2, OvfSample.Store());
         await using var reader = new DirectoryPlace(share.Path).OpenReader();
 

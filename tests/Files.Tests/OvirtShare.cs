@@ -58,7 +58,8 @@ sealed class OvirtShare : IDisposable
         Directory.CreateDirectory(System.IO.Path.GetDirectoryName(FileOf(disk, layer))!);
         string[] lines =
         [
-            .. changes, $"CAP={8 << 20}", "CTIME=1500000000", "DESCRIPTION=", "DISKTYPE=2", $"DOMAIN={Uuid}", "LEGALITY=LEGAL", "TYPE=SPARSE",
+            .. changes, $"CAP={8 << 20}", "CTIME=1500000000", "DESCRIPTION=", "DISKTYPE=2", $"DOMAIN={Uuid}", "LEGALITY=LEGAL",
+            "TYPE=SPARSE",
             $"FORMAT={(parent == 0 ? "RAW" : "COW")}", $"IMAGE={OvfSample.Image(disk)}", $"PUUID={OvfSample.Volume(disk, parent)}",
             "VOLTYPE=LEAF", "EOF",
         ];

@@ -4,7 +4,9 @@ using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Formats.Ovirt;
 
-/// <summary>A VM or template as oVirt's engine describes it. The dialect is not DMTF's: sections are told apart by <c>xsi:type</c>.</summary>
+/// <summary>
+/// A VM or template as oVirt's engine describes it. The dialect is not DMTF's: sections are told apart by <c>xsi:type</c>.
+/// </summary>
 public sealed class OvirtVm
 {
     /// <summary>Values of <c>rasd:ResourceType</c>.</summary>

@@ -20,7 +20,8 @@ static class OvirtReturn
         var differences = string.Join(" ",
             from vm in vms.Select(one => one.Vm).OfType<OvirtVm>()
             from disk in vm.Disks
-            where disk.IsImage && disk.Item.Field("SnapshotId") == "" && (disk.Domain == domain.Domain || domain.Images.Contains(disk.Image))
+            where disk.IsImage && disk.Item.Field("SnapshotId") == ""
+                && (disk.Domain == domain.Domain || domain.Images.Contains(disk.Image))
             let difference = Difference(disk, domain)
             where difference is not null
             select PlainText.Line($"VM '{vm.Name}': its disk '{disk.Alias}' {difference}."));

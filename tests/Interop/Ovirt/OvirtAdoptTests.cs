@@ -246,7 +246,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         (await CliSpm.RunAsync("lease", "create", "--name", "vm", "--lun", domain.Path)).Succeeded();
         (await CliSpm.RunAsync("volume", "delete", merged.Name, "--lun", domain.Path)).Succeeded();
 
-        await domain.SanlockAsync("read_leader", "-r", $"{OvirtDomain.Uuid}:vm:{domain.Lun.Image}:{domain.OffsetOf("xleases") + (3 << 20)}");
+        await domain.SanlockAsync(
+            "read_leader", "-r", $"{OvirtDomain.Uuid}:vm:{domain.Lun.Image}:{domain.OffsetOf("xleases") + (3 << 20)}");
         Assert.Contains($"PU_{top.Parent}", lvm.MustRun("lvs", "-o", "lv_tags", $"{OvirtDomain.Uuid}/{top.Name}").Output);
     }
 

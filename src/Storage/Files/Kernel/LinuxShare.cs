@@ -114,7 +114,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     {
         var owner = StatusOf(Path) is { User: not 0 } folder ? folder : status;
         var (mode, wanted) = (status.Mode & 0b111_111_111, (int)FileMode660);
-        return ((status.User, status.Group) == (owner.User, owner.Group) || Linux.Processes.Native.chown(file, owner.User, owner.Group) == 0)
+        return ((status.User, status.Group) == (owner.User, owner.Group)
+            || Linux.Processes.Native.chown(file, owner.User, owner.Group) == 0)
             && ((mode & wanted) == wanted || Libc.chmod(file, mode | wanted) == 0) ? true : throw new IOException(
                 $"the owner and mode of {At(path)} cannot be restored: {Errno.Text(Marshal.GetLastPInvokeError())}.");
     });
