@@ -50,6 +50,9 @@ public sealed record VolumeReply(
     /// </summary>
     public string? Content { get; init; }
 
+    /// <summary>Set if the volume cannot be deleted, reverted or replaced.</summary>
+    public bool? Protected { get; init; }
+
     /// <summary>The reply to a repeated merge, when the volume has already been merged into its parent and deleted.</summary>
     public static VolumeReply Merged(string volume) => new(volume, Image: "", Parent: null, Role: "", Alias: null, "cow", "sparse",
         VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);
@@ -161,6 +164,7 @@ public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long Length
 [JsonDerivedType(typeof(CreateSnapshot), "snapshot")]
 [JsonDerivedType(typeof(Revert), "revert")]
 [JsonDerivedType(typeof(DeleteSnapshot), "delete-snapshot")]
+[JsonDerivedType(typeof(Protect), "protect")]
 [JsonDerivedType(typeof(Pull), "pull-snapshot")]
 public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
@@ -232,6 +236,9 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 
     /// <summary>Delete a snapshot by copying its clusters that are still in use into the volume above it. Returns that volume.</summary>
     public sealed record Pull(string Snapshot) : VolumeChange;
+
+    /// <summary>Turn the protection against deletion, reverts and replacement on or off.</summary>
+    public sealed record Protect(bool On = true) : VolumeChange;
 
     /// <summary>Set the volume's attributes. A null field leaves that attribute unchanged.</summary>
     /// <param name="Description">

@@ -53,6 +53,9 @@ static class DomainRules
                         + $"{SizeText.Format(larger.Slot!.CapacityBytes)}. Choose a higher limit, or move that disk to another domain.");
                 }
                 break;
+            case VolumeChange.Protect { On: true }:
+                await DiskProtection.RequireReleaseAsync(area);
+                break;
             case VolumeChange.Resize asked:
                 RefuseSize(work.Rules, asked.VirtualSizeBytes);
                 break;

@@ -24,6 +24,7 @@ static class VolumeDescription
         Flat: volume.Slot?.IsFlat() == true ? true : null)
     {
         Content = Formats.Ovirt.OvirtContent.Of(volume.Slot),
+        Protected = volume.Slot.IsProtected() ? true : null,
         Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
         Snapshot = !hasChildren && volume.Slot?.IsSnapshot() == true ? true : null,
     };

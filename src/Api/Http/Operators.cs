@@ -60,6 +60,7 @@ static class Operators
         VolumeChange.Revert asked => $"snapshot revert {Name(asked.Volume)} {Name(asked.Snapshot)}",
         VolumeChange.Pull asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)} --pull",
         VolumeChange.DeleteSnapshot asked => $"snapshot delete {Name(asked.Volume)} {Name(asked.Snapshot)}",
+        VolumeChange.Protect asked => $"disk {(asked.On ? "" : "un")}protect {Name(alias ?? asked.Volume)}",
         VolumeChange asked => $"volume {asked.OperationName()} {Name(alias ?? asked.Volume)}",
         ReplicaRequest asked => $"volume copy {Name(asked.Volume)} from {asked.From}",
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",

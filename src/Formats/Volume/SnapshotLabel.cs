@@ -39,5 +39,6 @@ public static class SnapshotLabel
     /// After the volume above is merged into a snapshot, the snapshot has that volume's contents, so it takes its name and time.
     /// </summary>
     public static VolumeSlot MergedWith(this VolumeSlot lower, VolumeSlot upper) =>
-        (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower).WithMerging(false);
+        (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower)
+            .WithMerging(false).WithProtection(lower.IsProtected() || upper.IsProtected());
 }

@@ -53,6 +53,10 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         var unused = (await other.AskAsync(new ListVolumesRequest())).Where(volume => volume.State == "arriving");
         foreach (var snapshot in snapshots.Select(uuid => $"{uuid}").Intersect(unused.Select(volume => volume.Volume)))
         {
+            if (unused.Any(copy => copy.Volume == snapshot && copy.Protected == true))
+            {
+                await other.AskAsync(new VolumeChange.Protect(On: false) { Volume = snapshot });
+            }
             await other.AskAsync(new DeleteVolumeRequest(snapshot));
         }
     }

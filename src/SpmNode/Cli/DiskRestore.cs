@@ -19,7 +19,8 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         var volumes = all.SelectMany(domain => domain.Volumes).ToList();
         if (inPlace && FindDisk(chosen is null ? all : [chosen]) is var (home, disk))
         {
-            return await (home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
+            return await (disk.Protected == true ? throw DiskProtection.Refuse(disk.Alias, disk.Volume, "cannot be replaced")
+                : home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
         }
         // Two disks with one image UUID would have the same path.
         var obstacle = volumes.Find(one => one.Image == backup.Image && (BackedUpDisk.IsTop(one) || one.Role == "template")) is { } there

@@ -101,12 +101,31 @@ static class DomainVerbs
                     return;
                 }
             }
+            if (await FindProtectedAsync(StorageKinds.Find(address)) is { } kept)
+            {
+                throw Refusal.Conflict($"the domain was not removed: its disk '{kept.Alias ?? kept.Volume}' is protected. To allow that, "
+                    + $"run 'spm disk unprotect {kept.Volume} --domain {parsed.Location(lun)}'.");
+            }
             foreach (var left in await StorageKinds.Find(address).RemoveAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop))
             {
                 await Console.Error.WriteLineAsync($"spm: {left}");
             }
         });
         return command.In(DomainScope.Storage);
+    }
+
+    static async Task<VolumeReply?> FindProtectedAsync(DomainPlace place)
+    {
+        try
+        {
+            await using var reader = place.OpenReader();
+            return (await reader.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one is { Protected: true, State: "ready" });
+        }
+        catch (Refusal unreadable) when (unreadable.Code != RefusalCode.Unavailable)
+        {
+            // A damaged or half removed domain must remain removable.
+            return null;
+        }
     }
 
     internal static void Print(bool asJson, DomainReply reply)

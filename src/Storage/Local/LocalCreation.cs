@@ -73,6 +73,10 @@ sealed class LocalCreation(
     /// <summary>Resets a volume to the newest version of its template, discarding its contents.</summary>
     public async Task<StoredVolume> ResetAsync(StoredVolume volume, CancellationToken stop)
     {
+        if (volume.IsThere)
+        {
+            LocalProtection.Check(volume.Notes, "cannot be reset to its template");
+        }
         var all = await store.ListAsync();
         var first = all.FirstOrDefault(other => other.Uuid == volume.Notes.Origin && other.Notes.IsTemplate);
         // A template is updated by adding a new one with the same alias.

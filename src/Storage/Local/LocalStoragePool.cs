@@ -206,6 +206,8 @@ sealed class LocalStoragePool : IWorkingPool
                 return Introduce(await RequireAsync(volume.Uuid), await store.ListAsync());
             case VolumeChange.Set to:
                 return Describe(await SetAsync(volume, to));
+            case VolumeChange.Protect to:
+                return Describe(await SetAsync(volume, new VolumeChange.Set(), to.On));
             case VolumeChange.MakeTemplate:
                 return Describe(await creation.MakeTemplateAsync(volume));
             case VolumeChange.CreateSnapshot or VolumeChange.Revert or VolumeChange.DeleteSnapshot or VolumeChange.Pull:
@@ -233,7 +235,7 @@ sealed class LocalStoragePool : IWorkingPool
         return Describe(await RequireAsync(volume.Uuid));
     }
 
-    async Task<StoredVolume> SetAsync(StoredVolume volume, VolumeChange.Set to)
+    async Task<StoredVolume> SetAsync(StoredVolume volume, VolumeChange.Set to, bool? protects = null)
     {
         if (to.Legality is not null || to.NextGeneration)
         {
@@ -247,7 +249,9 @@ sealed class LocalStoragePool : IWorkingPool
             throw Refusal.Conflict(
                 $"volume {LocalDescription.Called(notes)} was not created from a template, so it cannot be reset to one.");
         }
+        protects ??= ProtectionLabel.IsIn(notes.Description);
         notes = notes with { Description = to.Description ?? notes.Description, Alias = to.Description is { } text ? DiskAlias.Of(text) ?? notes.Alias : notes.Alias, Resets = to.Resets ?? notes.Resets };
+        notes = LocalProtection.Set(notes, protects.Value);
         RefuseBadAlias(notes);
         await store.NoteAsync(notes);
         return await RequireAsync(volume.Uuid);
@@ -288,6 +292,7 @@ sealed class LocalStoragePool : IWorkingPool
     {
         using var locked = locks.Take([volume.Uuid]);
         volume = await store.FindAsync(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
+        LocalProtection.Check(volume.Notes, "cannot be deleted");
         await RefuseUsedAsync(volume);
         if ((await store.ListAsync()).Where(other => other.Notes.IsLinked && other.Notes.Origin == volume.Uuid).Select(other => LocalDescription.Called(other.Notes)).ToList() is { Count: > 0 } linked)
         {

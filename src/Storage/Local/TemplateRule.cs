@@ -8,7 +8,7 @@ static class TemplateRule
     /// <summary>An allow list, so that new kinds of request are rejected by default.</summary>
     public static bool Allows(IPoolRequest request) =>
         request is GetVolumeRequest or CheckVolumeRequest or MeasureVolumeRequest or ListSnapshotsRequest or VolumeChange.Rename
-            or FetchTemplateRequest or ForgetTemplateRequest;
+            or VolumeChange.Protect or FetchTemplateRequest or ForgetTemplateRequest;
 
     public static Refusal Refuse(StoredVolume template, string what) => new(
         RefusalCode.Conflict,

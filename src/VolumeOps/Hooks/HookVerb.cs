@@ -20,7 +20,7 @@ static class HookVerb
         VolumeChange.CreateSnapshot => "snapshot",
         VolumeChange.Revert => "revert",
         VolumeChange.Collapse => "collapse",
-        VolumeChange.Set => "set",
+        VolumeChange.Set or VolumeChange.Protect => "set",
         AddTemplateRequest => "add",
         FetchTemplateRequest => "fetch",
         ForgetTemplateRequest => "forget",

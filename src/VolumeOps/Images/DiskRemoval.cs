@@ -21,6 +21,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         IProgress<double>? Step(int index) => progress is null ? null : new StepProgress(progress, index, snapshots.Count + 1);
         using (work.LockLeaving(top))
         {
+            DiskProtection.Check(work.Find(top.Uuid) ?? top, "cannot be deleted");
             await RefuseBusyAsync(top);
             snapshots = request.WithSnapshots ? SnapshotsOf(top) : [];
             await RefuseActiveAsync(top, snapshots);
@@ -67,7 +68,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
     /// <param name="child">The only child that the layer may have.</param>
     bool BelongsOnlyTo(VolumeInfo top, VolumeInfo layer, Guid? child) =>
         layer.Uuid != Guid.Empty && layer.Slot is { Role: not VolumeRole.Shared } slot && slot.Image == top.Slot?.Image
-        && work.ChildrenOf(layer).All(other => other.Uuid == child);
+        && !slot.IsProtected() && work.ChildrenOf(layer).All(other => other.Uuid == child);
 
     /// <summary>
     /// Refuses before anything is deleted if a snapshot is active, so that the command can be repeated. Each deletion checks again.

@@ -40,6 +40,7 @@ sealed class DiskReplacement(ImageWork work)
 
     VolumeSlot Check(VolumeInfo volume)
     {
+        DiskProtection.Check(volume, What);
         var slot = LiveMarks.Unmarked(volume, What).Slot;
         var problem = slot is null ? "its metadata is not valid. Delete it, then restore the backup"
             : slot.Role == VolumeRole.Shared ? "it is a template"

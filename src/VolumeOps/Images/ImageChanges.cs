@@ -33,6 +33,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
                 "only volumes on local storage can be reset on each activation. " +
                 "In this domain, create a new volume with 'spm volume create --parent TEMPLATE'."),
+            VolumeChange.Protect to => DiskProtection.SetAsync(work, volume, to),
             VolumeChange.Set to => new ImageFacts(work).SetAsync(volume, to),
             _ => throw new InvalidOperationException("a closed set of changes"),
         };

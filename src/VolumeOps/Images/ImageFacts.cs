@@ -42,6 +42,7 @@ sealed class ImageFacts(ImageWork work)
         {
             var next = now with { Description = change.Description ?? now.Description, Legality = legality ?? now.Legality };
             next = change.SnapshotTime is { } taken ? next.AsSnapshot(taken) : next;
+            next = next.WithProtection(now.IsProtected());
             return change.NextGeneration || change.ExpectedGeneration is not null ? next.WithNextGeneration() : next;
         }
         if (change.Description is null)

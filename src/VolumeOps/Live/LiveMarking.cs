@@ -149,6 +149,10 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             ImageWork.Alone(ImageWork.Usable(upper, "cannot be merged"), "cannot be merged");
             RefuseOverHalfMerged(lower);
+            if (lower.Slot!.Role != VolumeRole.Shared)
+            {
+                DiskProtection.Check(lower, "cannot be pulled into another volume");
+            }
             return;
         }
         ImageMerge.Check(work, upper);

@@ -46,6 +46,7 @@ sealed class StoppedSnapshots(
         using var locked = work.Locks.Take(newer.Append(snapshot).Select(layer => layer.Uuid));
         var disk = SnapshotList.Top(ImageWork.Expect(work.Find(chain[0].Name), asked.ExpectedGeneration), work.Volumes,
             "cannot be reverted");
+        newer.ForEach(layer => DiskProtection.Check(work.Find(layer.Name), "cannot be reverted"));
         if (await work.UsersAsync(disk) is [_, ..] users)
         {
             throw Refusal.Blocked(

@@ -32,6 +32,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         await new CopyEstimate(Host, guest, disk).RequireMoveAsync(MaintenanceSpace.Of(await other.AskAsync(new GetDomainRequest())));
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
+        // Until it was marked, the disk could still be renamed or protected.
+        var marked = (await Host.Volumes.ReadAsync()).First(volume => volume.Uuid == disk.Top.Uuid);
 
         var peer = new MovePeer(move.To, LiveMark.TaskOf(there.HostId, Work.Operation));
         Work.Save(Work.Note with { Peer = peer });
@@ -44,7 +46,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var (slot, size) = (disk.Top.Slot!, disk.Image.SizeBytes);
         var isRaw = slot.Format == VolumeFormat.Raw && size % DomainLimits.ExtentBytes == 0;
         var arrival = new LiveStep.Arrival(
-            disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", disk.Top.ImpliedDescription ?? slot.Description,
+            disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", marked.ImpliedDescription ?? (marked.Slot ?? slot).Description,
             keepsChain ? disk.Top.Parent : null);
         var target = await other.AskPeerAsync(new PeerStep.Receive(peer.Task, arrival, IsManaged: guest.LibvirtDomain is not null));
         Work.Save(Work.Note with { Peer = Work.Note.Peer! with { Path = target.Path, IsFile = target.IsFile } });

@@ -212,8 +212,17 @@ sub volume_snapshot {
     return _change_snapshot(_node($storeid, $scfg), $volname, '-c', $snapshot);
 }
 
+# Proxmox checks all disks of a VM with this before it stops the VM and rolls the first one back.
+sub volume_rollback_is_possible {
+    my ($class, $scfg, $storeid, $volname) = @_;
+    my $node = _node($storeid, $scfg);
+    $node->fail("$volname is protected. To allow a rollback, run 'spm disk unprotect $volname'.") if _volume($node, $volname)->{protected};
+    return 1;
+}
+
 sub volume_snapshot_rollback {
     my ($class, $scfg, $storeid, $volname, $snapshot) = @_;
+    $class->volume_rollback_is_possible($scfg, $storeid, $volname);
     return _change_snapshot(_node($storeid, $scfg), $volname, '-a', $snapshot);
 }
 
