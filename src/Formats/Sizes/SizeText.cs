@@ -4,7 +4,7 @@ namespace OvirtSpm.Formats.Sizes;
 
 /// <summary>Parses and formats human-readable sizes: <c>8G</c>, <c>512M</c>, <c>1.5T</c>, <c>1048576</c>.</summary>
 /// <remarks>
-/// A bare number is bytes. K, M, G and T are powers of 1024, in either case, with or without "iB". "GB" is rejected as ambiguous.
+/// A bare number is bytes. K, M, G and T are powers of 1024, in either case, with or without "i" or "iB". "GB" is rejected as ambiguous.
 /// </remarks>
 public static class SizeText
 {
@@ -67,6 +67,8 @@ public static class SizeText
             SizeError.Empty => "no size was specified; use a value such as 8G",
             SizeError.Zero => $"size '{shown}' is zero; use a value such as 8G",
             SizeError.Negative => $"size '{shown}' is negative; sizes are absolute, so use a value such as 8G",
+            SizeError.UnknownUnit when Respelled(shown) is { } meant =>
+                $"size '{shown}' is ambiguous; write {meant}. K, M, G and T are powers of 1024, and decimals follow a point",
             SizeError.UnknownUnit => $"size '{shown}' has an unknown unit; K, M, G and T are powers of 1024, a bare number is bytes",
             SizeError.NotWholeBytes => $"size '{shown}' is not a whole number of bytes; did you mean '{shown}G'?",
             SizeError.TooLarge => $"size '{shown}' is more than the {Format(maximumBytes)} allowed here",
@@ -94,6 +96,16 @@ public static class SizeText
         return (decimal.Truncate(value * 100) / 100).ToString("0.##", CultureInfo.InvariantCulture) + " " + Units[unit] + "iB";
     }
 
+    /// <summary>The valid spelling of a size such as <c>20GB</c>, <c>1,5G</c> or <c>1,024M</c>; null if there is none.</summary>
+    private static string? Respelled(string text)
+    {
+        var plain = text.Replace(" ", "", StringComparison.Ordinal).ToUpperInvariant().TrimEnd('B').TrimEnd('I');
+        var groups = plain.Split(',');
+        var hasThousands = groups[0] != "0" && groups.Skip(1).All(group => group.TakeWhile(char.IsAsciiDigit).Count() == 3);
+        var meant = string.Join(hasThousands ? "" : ".", groups);
+        return TryParse(meant, long.MaxValue, out _) == SizeError.None ? meant : null;
+    }
+
     private static bool TryFactor(string unit, out long factor)
     {
         factor = 1;
@@ -103,7 +115,7 @@ public static class SizeText
         }
 
         var power = Units.IndexOf(char.ToUpperInvariant(unit[0]));
-        if (power < 0 || !(unit.Length == 1 || unit[1..].Equals("iB", StringComparison.OrdinalIgnoreCase)))
+        if (power < 0 || !(unit.Length == 1 || unit[1..].ToUpperInvariant() is "I" or "IB"))
         {
             return false;
         }
