@@ -10,6 +10,9 @@ public sealed record ListLeasesRequest : IVolumeGroupRequest<IReadOnlyList<Lease
 /// <param name="Request">The request id. A retry with the same id succeeds even if the first reply was lost.</param>
 public sealed record CreateLeaseRequest(string Name, string? Request = null) : IVolumeGroupRequest<LeaseReply>;
 
+/// <summary>Deletes a free named lease, and returns its last state.</summary>
+public sealed record DeleteLeaseRequest(string Name) : IVolumeGroupRequest<LeaseReply>;
+
 /// <summary>Rebuilds the index of named leases from the leases on the storage.</summary>
 public sealed record RebuildLeasesRequest : IVolumeGroupRequest<RebuildLeasesReply>;
 

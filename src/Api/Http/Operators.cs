@@ -78,6 +78,7 @@ static class Operators
         AddGrantRequest asked => $"access add {Name(asked.Name)} as {asked.Role}",
         RemoveGrantRequest asked => $"access remove {Name(asked.Name)}",
         CreateLeaseRequest asked => $"lease create {Name(asked.Name)}",
+        DeleteLeaseRequest asked => $"lease delete {Name(asked.Name)}",
         RebuildLeasesRequest => "lease rebuild-index",
         _ => null,
     };

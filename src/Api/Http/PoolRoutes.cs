@@ -80,6 +80,7 @@ static class PoolRoutes
         new(Post, "/domain/trim", Role.Admin, (TrimRequest request) => request),
         new(Get, "/leases", Role.Viewer, () => new ListLeasesRequest()),
         new(Post, "/leases", Role.Operator, (CreateLeaseRequest request) => request),
+        new(Delete, "/leases/{name}", Role.Operator, (string name) => new DeleteLeaseRequest(name)),
         new(Get, "/leases/held", Role.Viewer, () => new ShowLeasesRequest()),
         new(Post, "/leases/index", Role.Admin, () => new RebuildLeasesRequest()),
     ];

@@ -2,7 +2,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.UserLeases;
 
-/// <summary>Creates named leases and rebuilds their index. Runs on the SPM, under its fence, one change at a time.</summary>
+/// <summary>Creates and deletes named leases, and rebuilds their index, under the SPM's fence and one change at a time.</summary>
 /// <remarks>
 /// As in oVirt, the index record is marked as updating, the lease is written, and the mark is cleared. A crash in between leaves a lease
 /// that cannot be looked up until the index is rebuilt from the leases themselves.
@@ -36,6 +36,35 @@ sealed class LeaseCreation(IControlArea controlArea, PoolFence fence, TimeProvid
             return reply;
         });
     }
+
+    /// <remarks>
+    /// A command joins before it looks a lease up, and this marks the record before it checks who has joined. So no ballot can still be
+    /// writing to the area when another lease reuses it.
+    /// </remarks>
+    public Task<LeaseReply> DeleteAsync(string name) => SerializedAsync(async () =>
+    {
+        var directory = new LeaseDirectory(controlArea);
+        var index = await directory.IndexAsync();
+        var number = LeaseDirectory.Find(index, UserLeaseName.Checked(name));
+        var lease = (await directory.ListAsync()).First(one => one.Name == name);
+        if (lease.State != "free")
+        {
+            throw Refusal.Conflict($"lease '{name}' is {lease.State}, and only a free lease can be deleted. See 'spm lease list'.");
+        }
+        await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number) with { IsUpdating = true });
+        var held = await HeldLeases.ReadAsync(controlArea);
+        if (held.Hosts.FirstOrDefault(host => host.Timestamp != 0 && (ulong)host.HostId != held.Owner
+            && (OfflineHostIds.IsOffline(host.HostId, host.Name) || !HostIdentity.IsLeaseName(host.Name ?? ""))) is { } rival)
+        {
+            await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Of(name, number));
+            throw Refusal.Conflict($"lease '{name}' was not deleted: host id {rival.HostId} belongs to 'spm lease hold' or another program "
+                + "that may be acquiring it. Try again when 'spm lease show' lists that id as free.");
+        }
+        await area.WriteAsync(lease.OffsetBytes, new byte[controlArea.SectorSize]);
+        await LeaseIndexStore.WriteRecordAsync(area, index, number, XleasesRecord.Free);
+        createdBy.Remove(name);
+        return lease;
+    });
 
     /// <summary>Frees an index record whose lease does not exist.</summary>
     /// <returns>False if the record has changed, or a lease now exists at its offset.</returns>

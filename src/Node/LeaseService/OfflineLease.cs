@@ -60,6 +60,11 @@ sealed class OfflineLease : IHeldLease, IAsyncDisposable
         try
         {
             await controlArea.AdoptActivationsAsync(membership);
+            // The SPM deletes no lease while this host id is held, but it may have done so before.
+            if (await new LeaseDirectory(controlArea).FindAsync(name) != offset)
+            {
+                throw Refusal.Conflict($"the lease '{name}' was deleted and created again meanwhile. Try again.");
+            }
             held.Version = await held.AcquireAsync(ports, wait, !onlyFromTheDead, stop);
             return held;
         }

@@ -48,11 +48,13 @@ sealed class ExposedInstrument(Instrument instrument, IMetricFactory factory)
     /// <summary>Unpublishes the observed series that this scrape did not report, so that they do not keep their last value.</summary>
     public void EndReading()
     {
-        foreach (var gone in before.Where(one => !current.Any(now => now.SequenceEqual(one))))
+        foreach (var gone in before.ExceptBy(current.Select(KeyOf), KeyOf))
         {
             gauge!.WithLabels(gone).Unpublish();
         }
     }
+
+    static string KeyOf(string[] values) => string.Join('\0', values);
 
     static string ValueOf(string label, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Text;
+using OvirtSpm.Formats.Volume;
 using Prometheus;
 
 namespace OvirtSpm.Node.Metrics;
@@ -39,6 +40,9 @@ public sealed class MetricsPage : IDisposable
         listener.Start();
     }
 
+    /// <summary>The volumes for <see cref="DiskMetrics"/>. Only the node that owns the domain has any.</summary>
+    public Func<IReadOnlyList<VolumeInfo>> Volumes { get; set; } = () => [];
+
     /// <summary>A gauge that fails is omitted, with a comment line. The other metrics are needed most when something is wrong.</summary>
     public string Read()
     {
@@ -60,7 +64,8 @@ public sealed class MetricsPage : IDisposable
             using var page = new MemoryStream();
             // This writes to memory, so it does not block.
             registry.CollectAndExportAsTextAsync(page).GetAwaiter().GetResult();
-            return remarks + Encoding.UTF8.GetString(page.GetBuffer(), 0, (int)page.Length);
+            return remarks + Encoding.UTF8.GetString(page.GetBuffer(), 0, (int)page.Length)
+                + DiskMetrics.Render(Volumes(), DateTimeOffset.UtcNow);
         }
     }
 

@@ -58,6 +58,7 @@ static class NodeComposition
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
         };
         metrics.Readings = () => Read(node);
+        page.Volumes = () => node.Pool?.SampleVolumes() ?? [];
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var service = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,

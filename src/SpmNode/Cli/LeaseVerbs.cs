@@ -29,7 +29,7 @@ static class LeaseVerbs
     public static Command Create() => new("lease", "Leases on the LUN: host and SPM leases (show), and named leases")
     {
         Show(), CreateLease(), List(), LeaseHoldVerb.Create(held, sectorSize), LeaseRepairVerbs.Release(held, sectorSize, json),
-        LeaseRepairVerbs.Repair(held, sectorSize, json), RebuildIndex(),
+        LeaseRepairVerbs.Repair(held, sectorSize, json), RebuildIndex(), Delete(),
     };
 
     static Command CreateLease()
@@ -38,6 +38,17 @@ static class LeaseVerbs
         return Verb("create", "Create a named lease.", writes: true, (parsed, pool) => AskAsync(
             parsed, pool, new CreateLeaseRequest(parsed.GetValue(name)!, ids.Next()), created => Console.Out.WriteLine(
                 $"created the lease '{created.Name}' at byte {created.OffsetBytes} of the volume 'xleases'")), name);
+    }
+
+    static Command Delete()
+    {
+        var name = Name();
+        return Verb("delete", "Delete a free named lease, while no 'spm lease hold' runs.", writes: true, async (parsed, pool) =>
+        {
+            var deleted = await EarlierSpm.AskAsync(pool, new DeleteLeaseRequest(parsed.GetValue(name)!), CancellationToken.None);
+            Output.Print(parsed.GetValue(json), deleted, $"deleted the lease '{deleted.Name}'");
+            return 0;
+        }, name);
     }
 
     static Command RebuildIndex() => Verb("rebuild-index", "Rebuild the index of named leases from the leases on the LUN.",

@@ -12,6 +12,7 @@ sealed class FileStoragePool : LeadingPool
     readonly FileCreation creation;
     readonly FileRemoval removal;
     readonly DiskRemoval disks;
+    readonly FileAllocations allocations;
 
     /// <param name="imager">Creates and changes images in the files of <paramref name="space"/>.</param>
     public FileStoragePool(
@@ -20,6 +21,7 @@ sealed class FileStoragePool : LeadingPool
     {
         (this.term, this.membership) = (term, membership);
         work = new FileWork(term, space, uses, membership, clock) { Remove = RemoveAsync };
+        allocations = new FileAllocations(term, clock);
         removal = new FileRemoval(term, work);
         disks = new DiskRemoval(work, (volume, asked, id, progress) => removal.DeleteAsync(volume, id, asked.Wipe, progress));
         creation = new FileCreation(term, work, imager, choice, clock);
@@ -46,6 +48,8 @@ sealed class FileStoragePool : LeadingPool
     public override int VolumeCount => term.Volumes.Count;
 
     public override IReadOnlyList<string> Warnings => VolumeWarnings.Of(term.Volumes.All, mostVolumes: null);
+
+    public override IReadOnlyList<VolumeInfo> SampleVolumes() => allocations.Sample();
 
     public override PoolSpace Space() => FileSpaceRules.Of(term.Space, term.Settings.Space, FileSpaceRules.Promised(term.Volumes.All));
 

@@ -39,7 +39,8 @@ static class LocalReader
         ListSnapshotsRequest => LocalDomain.NoChains,
         JournalRequest => "a domain on local storage has no journal: each change is a single atomic step.",
         GuardRequest => Alone("there is nothing to guard from other hosts"),
-        ListLeasesRequest or CreateLeaseRequest or ShowLeasesRequest or RebuildLeasesRequest => Alone("it has no leases"),
+        ListLeasesRequest or CreateLeaseRequest or DeleteLeaseRequest or ShowLeasesRequest or RebuildLeasesRequest =>
+            Alone("it has no leases"),
         ListGrantsRequest or AddGrantRequest or RemoveGrantRequest or AuthorityRequest => Alone("it does not accept remote clients"),
         _ => Alone("this operation requires a shared domain"),
     });

@@ -12,6 +12,9 @@ interface ILeadingPool : IWorkingPool
     /// <summary>The number of volumes, including unfinished ones.</summary>
     int VolumeCount { get; }
 
+    /// <summary>The volumes for the metrics. The call does not wait for I/O.</summary>
+    IReadOnlyList<VolumeInfo> SampleVolumes();
+
     /// <inheritdoc cref="VolumeWarnings"/>
     IReadOnlyList<string> Warnings { get; }
 

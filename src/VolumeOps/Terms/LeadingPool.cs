@@ -35,6 +35,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public abstract PoolSpace Space();
 
+    public virtual IReadOnlyList<VolumeInfo> SampleVolumes() => parts.Work.Volumes;
+
     public abstract Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name);
 
     public abstract Task SetTimeoutsAsync(Func<PoolTags, PoolTags> change);
@@ -121,6 +123,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))
+            .On((DeleteLeaseRequest asked) => Leases.DeleteAsync(asked.Name))
             .On((RebuildLeasesRequest _) => Leases.RebuildAsync())
             .On((AddGrantRequest asked) => grants.AddAsync(asked))
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));

@@ -31,7 +31,7 @@ sealed class LocalNode : INodeService
     readonly (string Name, string Url) self;
     readonly OpenVolumes active;
     PollResult last = new(
-        new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), 0, []);
+        new PoolSpace(SizeBytes: 0, FreeBytes: 0, PromisedBytes: 0, Formats.Domain.SpaceTags.Default, ExtentBytes: 1), [], []);
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,
@@ -161,7 +161,7 @@ sealed class LocalNode : INodeService
             var (volumes, there) = (await store.ListAsync(), await store.SpaceAsync());
             var now = new LocalSpace(store).Of(there, volumes);
             space.Observe(now);
-            last = new PollResult(now, volumes.Count, there.Warnings);
+            last = new PollResult(now, volumes, there.Warnings);
             active.All = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
                 volume.Name, volume.Use == VolumeUse.Read, store.PathOf(volume), volume.AllocatedBytes, Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes), 0, 0))];
         }
@@ -171,5 +171,5 @@ sealed class LocalNode : INodeService
         }
     }
 
-    internal sealed record PollResult(PoolSpace Space, int Volumes, IReadOnlyList<string> Warnings);
+    internal sealed record PollResult(PoolSpace Space, IReadOnlyList<StoredVolume> Volumes, IReadOnlyList<string> Warnings);
 }

@@ -59,8 +59,9 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             store, new LocalStoragePool(store, ports), open, guests, refusals, space, history, (options.Name!, address.Url), page.Read,
             new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
             ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
+        page.Volumes = () => [.. node.Seen.Volumes.Select(volume => LocalDescription.InfoOf(volume, store.Uuid))];
         metrics.Readings = () => new NodeReadings(
-            HostReport.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes, HeldWrites: 0,
+            HostReport.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes.Count, HeldWrites: 0,
             WatchdogUnsafe: false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());
