@@ -30,6 +30,8 @@ sealed class RequestHandlers
             }
         }
         throw Otherwise is not null ? Otherwise(request)
+            : request is ForgetTemplateRequest
+                ? Refusal.Unsupported("in a shared domain, all hosts use the same template. Delete it with 'spm template delete'.")
             : request is ILocalRequest
                 ? Refusal.Unsupported("only domains on local storage fetch templates. In this domain a template is a volume: "
                     + "import an image with 'spm volume import', then convert it with 'spm volume template'.")

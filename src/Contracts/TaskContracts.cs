@@ -16,5 +16,8 @@ public sealed record TaskReply(
     string Task, string Kind, string Volume, string State, double Progress, bool CanCancel, string? Error = null, string? Code = null, VolumeReply? Result = null,
     DeleteVolumeReply? Deleted = null, GuestProgress? Guest = null, string? Reason = null)
 {
+    /// <summary>Set for a clone, compaction, move or drain that a node runs as a sequence of other tasks.</summary>
+    public DiskTaskDetails? Details { get; init; }
+
     public bool HasEnded => State is "done" or "failed" or "cancelled";
 }

@@ -42,6 +42,8 @@ sealed class NodeCalls : IDisposable
     /// <summary>Directs all further requests through this node to another host of the pool.</summary>
     public void TargetHost(string host) => http.DefaultRequestHeaders.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
 
+    public void ActFor(Caller user) => http.DefaultRequestHeaders.Add(Access.OnBehalfHeader, user.ToHeader(user.From));
+
     /// <summary>The node's address, as the caller gave it.</summary>
     public Uri Node { get; }
 

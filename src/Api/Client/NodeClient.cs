@@ -51,6 +51,20 @@ sealed class NodeClient : IPeerNode, IDisposable
         return this;
     }
 
+    /// <summary>Like <see cref="OnAsync"/>, without its check, which would fail while the host's node restarts.</summary>
+    public NodeClient Toward(int host)
+    {
+        calls.TargetHost($"{host}");
+        return this;
+    }
+
+    /// <inheritdoc cref="Access.OnBehalfHeader"/>
+    public NodeClient For(Caller user)
+    {
+        calls.ActFor(user);
+        return this;
+    }
+
     public string Address => calls.Node.OriginalString;
 
     /// <summary>Requests for the SPM go through this node, not straight to the SPM.</summary>
@@ -105,6 +119,17 @@ sealed class NodeClient : IPeerNode, IDisposable
         var (method, path, body) = PoolRoutes.CallOf(request);
         return SendAsync<TaskReply>(method, path, body, later: true);
     }
+
+    public Task<TaskReply> BeginAsync(DiskRequest request)
+    {
+        var (method, path, body) = DiskRoutes.CallOf(request);
+        return SendAsync<TaskReply>(method, path, body, later: true);
+    }
+
+    public Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
+        SendAsync<IReadOnlyList<DefinedGuestReply>>(HttpMethod.Get, $"v1/disks/{Uri.EscapeDataString(disk)}/definitions");
+
+    public Task<IReadOnlyList<TaskReply>> DiskTasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/disk-tasks");
 
     public Task<IReadOnlyList<TaskReply>> TasksAsync() => SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Get, "v1/tasks");
 
@@ -306,7 +331,9 @@ sealed class NodeClient : IPeerNode, IDisposable
         return ValueTask.CompletedTask;
     }
 
-    static string TaskPath(string task) => $"v1/{(LiveMark.TryParseTask(task, out _, out _) ? "guest-tasks" : "tasks")}/{Uri.EscapeDataString(task)}";
+    static string TaskPath(string task) =>
+        (LiveMark.TryParseTask(task, out _, out _) ? "v1/guest-tasks/" : DiskRoutes.HostOf(task) is null ? "v1/tasks/" : "v1/disk-tasks/")
+        + Uri.EscapeDataString(task);
 
     static string Attachment(string disk) => "v1/attachments/" + Uri.EscapeDataString(disk);
 

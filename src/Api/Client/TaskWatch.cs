@@ -25,7 +25,7 @@ sealed class TaskWatch(NodeClient node, IProgress<double> progress, Cancellation
             : ended.Result ?? await node.AskAsync(new GetVolumeRequest(request.Volume));
     }
 
-    async Task<TaskReply> EndOfAsync(string? id, TaskReply task)
+    public async Task<TaskReply> EndOfAsync(string? id, TaskReply task)
     {
         // Poll by the request id, whatever the reply contains: the next SPM knows the task only by that id.
         task = await FollowAsync(id is null ? task : task with { Task = id });

@@ -14,6 +14,9 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     /// <summary>Identifies the user of a forwarded request. It is trusted only from the pool's hosts and from the gateway.</summary>
     public const string CallerHeader = "Spm-Caller";
 
+    /// <summary>Names the user for whom a node sends a request on its own host. Only an admin's is used, so it grants nothing.</summary>
+    public const string OnBehalfHeader = "Spm-On-Behalf-Of";
+
     /// <summary>
     /// Sets up the peer lookup for a connection. It runs only when a route needs it, and its result is cached for the connection.
     /// </summary>
@@ -53,7 +56,8 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
             // Metrics are scraped every few seconds and are open to all local users, so skip the user lookup.
             Role.Metrics when context.Features.Get<Peer>() is { IsElsewhere: false } => next(context),
             { } least when context.Features.Get<Peer>() is { } peer =>
-                peer.Known is { } known && known.Role >= least ? next(context) : CheckPeerAsync(peer, least, context, next),
+                peer.Known is { } known && known.Role >= least && !context.Request.Headers.ContainsKey(OnBehalfHeader)
+                    ? next(context) : CheckPeerAsync(peer, least, context, next),
             _ => Denial.WriteAsync(context, StatusCodes.Status403Forbidden, "access denied: this route has no required role defined."),
         };
     }
@@ -130,6 +134,12 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     static async Task CheckPeerAsync(Peer peer, Role least, HttpContext context, RequestDelegate next)
     {
         var caller = await peer.FindAsync();
+        if (caller is { Role: Role.Admin, IsAnonymous: false } && Caller.Of($"{context.Request.Headers[OnBehalfHeader]}") is { } user)
+        {
+            // An anonymous user stays anonymous, and is therefore not forwarded with this host's key.
+            await AdmitAsync(user == Caller.Anonymous ? Caller.Anonymous : user, least, context, next);
+            return;
+        }
         if (caller?.Role >= least)
         {
             await next(context);

@@ -95,6 +95,7 @@ static class ApiServer
         MapLocal(app, node);
         MapHosts(app, node);
         AccessRoutes.Map(app, node, settings.RemoteAuth);
+        DiskRoutes.Map(app, settings.Disks);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node);

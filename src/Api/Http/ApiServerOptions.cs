@@ -28,6 +28,8 @@ sealed class ApiServerOptions(
     /// <summary>The path in the address that the node advertises; see <see cref="DomainPath"/>.</summary>
     public string OwnPath { get; init; } = "";
 
+    public IDiskService? Disks { get; set; }
+
     public IMembers? Members => members;
 
     public IForwarder? Forwarder => forwarder;

@@ -10,13 +10,13 @@ sealed record PoolRoute(HttpMethod Method, string Path, Role Least, Delegate Bin
 {
     public Type Request => Bind.Method.ReturnType;
 
-    Func<IPoolRequest, object> Arguments { get; init; } = request => request;
+    Func<object, object> Arguments { get; init; } = request => request;
 
     /// <summary>Fills the parameters from the properties of another object instead of the request's.</summary>
     public PoolRoute Sending<T>(Func<T, object> arguments) => this with { Arguments = request => arguments((T)request) };
 
     /// <returns>The body is the request itself, if the route has one.</returns>
-    public (HttpMethod Method, string Path, IPoolRequest? Body) CallOf(IPoolRequest request)
+    public (HttpMethod Method, string Path, T? Body) CallOf<T>(T request) where T : class
     {
         var (path, query, arguments, parameters) = ("v1" + Path, "", Arguments(request), Bind.Method.GetParameters());
         foreach (var property in arguments.GetType().GetProperties())

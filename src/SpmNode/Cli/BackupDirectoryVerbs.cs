@@ -7,8 +7,9 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm backup list|verify|prune</c>. They need no node.</summary>
 static class BackupDirectoryVerbs
 {
-    public static Command Create() => new("backup", "Directories written by 'spm volume backup'")
+    public static Command Create() => new("backup", "Create, list, verify and restore backups of disks")
     {
+        BackupVerbs.Create().First().As("create", "volume backup"), BackupVerbs.Create().Last().As("restore", "volume restore"),
         Verb("list", "List the backups in a directory, by disk.", verifies: false),
         Verb("verify", "Check that every backup in a directory has its whole chain and matches its checksum.", verifies: true),
         Prune(),

@@ -1,78 +1,142 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using static OvirtSpm.SpmNode.Cli.DiskCall;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm disk list</c>.</summary>
+/// <summary><c>spm disk …</c>: the life cycle of a disk, whether its guest runs or not.</summary>
 static class DiskVerbs
 {
-    static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(5);
+    static readonly Argument<string> disk = new("disk") { Description = "name or UUID, as shown by 'spm disk list'" };
+    static readonly Argument<string> name = new("name") { Description = "a name that no other disk has" };
 
     public static Command Create()
     {
-        var (lun, url, sectorSize, json) = (CommonOptions.Lun(), CommonOptions.Url(), CommonOptions.SectorSize(), CommonOptions.Json());
-        var list = new Command("list", "List each disk once, with its guest, host, size, used space and snapshots.")
-            { lun, url, sectorSize, json };
-        list.SetAction(async (parsed, stop) =>
+        var files = TransferVerbs.Create().Concat(BackupVerbs.Create()).ToDictionary(command => command.Name);
+        Command Same(string verb) => files[verb].As(verb, $"volume {verb}");
+        return new("disk", "Create, clone, resize, snapshot, back up and delete disks")
         {
-            var target = CommonOptions.Target(parsed, lun, url);
-            await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize);
-            var disks = DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest(), null, stop));
-            var hosts = target.Url is null ? [] : disks.SelectMany(disk => disk.Hosts).Select(host => host.Split(", ")[0]).Distinct();
-            var guests = (await Task.WhenAll(hosts.Select(host => GuestsAsync(target.Url!, host)))).SelectMany(some => some)
-                .SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name)).ToLookup(use => use.Volume, use => use.Name);
-            Print([.. disks.Select(disk => Describe(disk, guests[disk.Top.Volume]))], parsed.GetValue(json));
+            List(), Info(), New(), Clone(), Same("import"), Same("export"), Resize(), Rename(), Snapshot(),
+            SnapshotVerbs.Revert().As("revert", "snapshot revert"), Same("backup"), Same("restore"),
+            CompactVerb.Create(inNode: true).As("compact", "volume compact"), Move(), Protect(true), Protect(false),
+            DiskDeleteVerb.Create(),
+        };
+    }
+
+    public static Command Clone()
+    {
+        var source = new Argument<string>("disk") { Description = "the disk to copy, or DISK@SNAPSHOT" };
+        return Define(new("clone", "Create an independent copy of a disk, running or not, or of a snapshot.") { source, name },
+            (parsed, call) =>
+            {
+                var (original, snapshot) = Split(parsed.GetValue(source)!);
+                return call.ChangeAsync("cloning", new CloneDiskRequest(parsed.GetValue(name)!, snapshot) { Disk = original }, Created);
+            }).In(parsed => new DomainScope.OfVolumes([Split(parsed.GetValue(source)!).Disk]));
+    }
+
+    static string Created(VolumeReply top) =>
+        $"created disk '{top.Alias}': {SizeText.Format(top.VirtualSizeBytes)}, {SizeText.Format(top.AllocatedBytes)} allocated";
+
+    static Command List() => Define(new("list", "List each disk once, with its guest, host, size, used space and snapshots."),
+        async (_, call) => DiskOutput.Print(await call.ReadAsync(disks => disks.ListAsync()), call.AsJson), writes: false)
+        .In(DomainScope.All);
+
+    static Command Info()
+    {
+        var print = VolumeVerbs.PathOption();
+        return Define(new("info", "Show a disk with its snapshots and guests.") { disk, print }, async (parsed, call) =>
+        {
+            if (parsed.GetValue(print) is { } form)
+            {
+                await using var pool = call.Open();
+                await AttachmentVerbs.PrintPathAsync(pool, parsed.GetValue(disk)!, form, call.AsJson);
+                return;
+            }
+            DiskOutput.Print(await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(disk)!)), call.AsJson);
+        }, writes: false).In(parsed => DomainScope.Of(disk, onlyReads: parsed.GetValue(print) is null)(parsed));
+    }
+
+    /// <summary>Adds a value that can be given as the last argument or as an option, and returns its reader.</summary>
+    static Func<ParseResult, string?> AddEither(Command command, string word, string description)
+    {
+        var argument = new Argument<string?>(word) { Description = description, Arity = ArgumentArity.ZeroOrOne };
+        var option = new Option<string?>($"--{word}") { Description = $"the same as <{word}>" };
+        command.Add(argument);
+        command.Add(option);
+        return parsed => (parsed.GetValue(argument), parsed.GetValue(option)) is ({ } first, { } second) && first != second
+            ? throw Refusal.Invalid($"the {word} was given twice, as '{first}' and as '{second}'.")
+            : parsed.GetValue(argument) ?? parsed.GetValue(option);
+    }
+
+    static Command New()
+    {
+        var template = new Option<string>("--template") { Description = "start with this template's content, and store only the changes" };
+        var format = VolumeVerbs.FormatOption("--format");
+        var command = new Command("create", "Create an empty disk, or one from a template.") { name, template, format };
+        var size = AddEither(command, "size", "the size that the guest sees, e.g. 20G; by default that of the template");
+        return Define(command, async (parsed, call) =>
+        {
+            var (called, below) = (parsed.GetValue(name)!, DomainRoute.Current?.OriginVolume ?? parsed.GetValue(template));
+            var bytes = size(parsed) is { } typed ? Sizes.Parse(typed)
+                : below is null ? throw Refusal.Invalid($"specify --template, or a size as in 'spm disk create {called} 20G'.") : 0;
+            if (below is not null)
+            {
+                await using var pool = call.Open(writes: true);
+                await TemplateVerbs.FetchIfElsewhereAsync(pool, below, call.AsJson, call.Stop);
+            }
+            await call.ChangeAsync("creating", new CreateDiskRequest(called, bytes, parsed.GetValue(format)!, below), Created);
+        }).In(parsed => new DomainScope.NewVolume(UniqueAlias: parsed.GetValue(name), Parent: parsed.GetValue(template)));
+    }
+
+    static Command Resize()
+    {
+        var command = new Command("resize", "Grow a disk. A running guest sees the new size at once.") { disk };
+        var size = AddEither(command, "size", "the new size, e.g. 30G, or an increment, e.g. +10G");
+        return Define(command, async (parsed, call) =>
+        {
+            var typed = parsed.GetValue(disk)!;
+            var change = Sizes.ParseChange(size(parsed) ?? throw Refusal.Invalid($"specify a size, as in 'spm disk resize {typed} +10G'."));
+            var present = change.IsIncrement ? (await call.ReadAsync(disks => disks.FindAsync(typed))).VirtualSizeBytes : 0;
+            await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present)) { Disk = typed },
+                top => $"disk '{typed}' has {SizeText.Format(top.VirtualSizeBytes)}");
+        }).In(DomainScope.Of(disk));
+    }
+
+    static Command Rename() => Define(new("rename", "Rename a disk and its snapshots.") { disk, name }, async (parsed, call) =>
+    {
+        var top = await call.ReadAsync(disks => disks.FindAsync(parsed.GetValue(disk)!));
+        var wanted = await call.ReadAsync(disks => disks.CheckNameAsync(parsed.GetValue(name), top.Volume));
+        call.Print(await call.AskAsync(new VolumeChange.Rename(wanted) { Volume = top.Volume }), $"renamed the disk to '{wanted}'");
+    }).In(DomainScope.Of(disk));
+
+    static Command Snapshot()
+    {
+        var quiesce = RunningGuest.Quiesce();
+        var command = new Command("snapshot", "Take a snapshot of a disk. 'spm snapshot' lists and deletes them.") { disk, quiesce };
+        var called = AddEither(command, "name", "snapshot name; the date and time in UTC by default");
+        return Define(command, (parsed, call) =>
+            SnapshotVerbs.TakeAsync(call, [parsed.GetValue(disk)!], called(parsed), parsed.GetValue(quiesce)!)).In(DomainScope.Of(disk));
+    }
+
+    static Command Move()
+    {
+        var to = new Option<string>("--to-domain", "--to") { Description = "as shown by 'spm domain list'", Required = true };
+        var (speed, url, json) = (RunningGuest.Speed(), CommonOptions.Url(), CommonOptions.Json());
+        var command = new Command("move", "Move a disk with its snapshots to another domain.") { disk, to, speed, url, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var request = new MoveDiskRequest(parsed.GetValue(to)!, RunningGuest.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
+            await ShortPrefix.CheckAsync(request.Disk, () => CommonOptions.NodeAt(parsed, url));
+            await using var node = CommonOptions.NodeAt(parsed, url);
+            var moved = RunningGuest.ResultOf(await DiskOutput.RunAsync("moving", parsed.GetValue(json), node, request, stop));
+            Output.Print(parsed.GetValue(json), moved, PlainText.Line($"moved disk '{request.Disk}' to {request.To}"));
         });
-        return new Command("disk", "Disks as guests see them, each with its snapshots") { list.In(DomainScope.All) };
+        return command.In(parsed => new DomainScope.OfVolumes([parsed.GetValue(disk)!], Destination: parsed.GetValue(to)));
     }
 
-    static async Task<IReadOnlyList<GuestReply>> GuestsAsync(string url, string host)
-    {
-        try
-        {
-            await using var node = TokenClient.OfUser(url, HostTimeout);
-            return await (await node.OnAsync(host)).GuestsAsync();
-        }
-        catch (Refusal failed)
-        {
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: the guests of '{host}' are not shown: {failed.Message}"));
-            return [];
-        }
-    }
-
-    static DiskListEntry Describe(DiskSummary disk, IEnumerable<string> guests) => new(
-        disk.Name, disk.Top.Volume, disk.Top.Image, disk.Top is { Role: "template", State: "ready" } ? "template" : disk.Top.State,
-        [.. guests.Distinct()], disk.Hosts, disk.Top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
-        [.. disk.Snapshots.Select(one =>
-            new DiskListSnapshot(DiskSummary.SnapshotName(one), one.Volume, one.State, one.VirtualSizeBytes, one.AllocatedBytes))]);
-
-    static void Print(IReadOnlyList<DiskListEntry> disks, bool asJson)
-    {
-        if (asJson)
-        {
-            Output.WriteJson(disks);
-            return;
-        }
-        var volumes = disks.SelectMany(disk => disk.Snapshots.Select(one => one.Volume).Append(disk.Volume));
-        var id = VolumeIds.Shorten(volumes.Distinct(), VolumeIds.AmongAll);
-        Output.WriteTable(["DISK", "GUEST", "HOST", "SIZE", "USED", "STATE", "VOLUME"], disks.SelectMany(disk => (string[][])
-        [
-            [
-                disk.Name, string.Join(", ", disk.Guests), string.Join(", ", disk.Hosts),
-                SizeText.Format(disk.SizeBytes), SizeText.Format(disk.UsedBytes), disk.State, id(disk.Volume),
-            ],
-            .. disk.Snapshots.Select(one => (string[])
-                [$"  @{one.Name}", "", "", SizeText.Format(one.SizeBytes), SizeText.Format(one.UsedBytes), one.State, id(one.Volume)]),
-        ]));
-        foreach (var problem in disks.SelectMany(disk => disk.Problems, (disk, text) => $"spm: {disk.Name}: {text}"))
-        {
-            Console.Error.WriteLine(PlainText.Line(problem));
-        }
-    }
+    static Command Protect(bool isOn) => Define(
+        isOn ? new("protect", "Refuse every request to delete, revert or replace a disk.") { disk }
+            : new("unprotect", "Allow a disk to be deleted, reverted or replaced again.") { disk },
+        (parsed, call) => call.ChangeAsync("saving", new ProtectDiskRequest(isOn) { Disk = parsed.GetValue(disk)! },
+            top => $"disk '{top.Alias ?? top.Volume}' is {(isOn ? "" : "not ")}protected")).In(DomainScope.Of(disk));
 }
-
-sealed record DiskListEntry(
-    string Name, string Volume, string Image, string State, IReadOnlyList<string> Guests, IReadOnlyList<string> Hosts, long SizeBytes,
-    long UsedBytes, IReadOnlyList<string> Problems, IReadOnlyList<DiskListSnapshot> Snapshots);
-
-sealed record DiskListSnapshot(string Name, string Volume, string State, long SizeBytes, long UsedBytes);

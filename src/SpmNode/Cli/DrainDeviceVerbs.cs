@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -19,9 +20,8 @@ static class DrainDeviceVerbs
         {
             await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
             var (name, asJson) = (NameOf(parsed.GetValue(device)!), parsed.GetValue(json));
-            var drain = new DeviceDrain(node, name, stop);
-            var reply = parsed.GetValue(cancel) ? await drain.CancelAsync()
-                : await TerminalProgress.RunAsync("draining", asJson, drain.RunAsync);
+            var reply = parsed.GetValue(cancel) ? await new DeviceDrain(node, name, stop).CancelAsync(DiskOutput.Note)
+                : (await DiskOutput.RunAsync("draining", asJson, node, new DrainLunRequest(name), stop)).Details!.Lun!;
             Output.Print(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
         });

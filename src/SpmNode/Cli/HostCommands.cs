@@ -15,7 +15,7 @@ static class HostCommands
         "Hosts of the pool")
     {
         List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
-        StorageKinds.Command("host setup").In(DomainScope.Storage),
+        Forget().As("remove", "host forget"), StorageKinds.Command("host setup").In(DomainScope.Storage),
     };
 
     static Command List()

@@ -42,7 +42,8 @@ static class MoveVerb
             };
             await ShortPrefix.CheckAsync(volume, () => StorageKinds.OpenPool(parsed, (ends.Lun, ends.Url), sectorSize));
             var moved = await (ends.Url is not null
-                ? new DomainPair(from, to, asJson, stop).MoveAsync(volume, RunningGuest.SpeedOf(parsed, speed))
+                ? DiskOutput.ShowAsync("moving", asJson, progress =>
+                    new DomainPair(from, to, progress, stop).MoveAsync(volume, RunningGuest.SpeedOf(parsed, speed)))
                 : TerminalProgress.RunAsync("moving", asJson, progress => StorageKinds.Shared(from, parsed.GetValue(sectorSize)).MoveAsync(
                     StorageKinds.Shared(to, parsed.GetValue(sectorSize)), volume, parsed.GetValue(wait), progress, stop)));
             (from, to) = (DomainRoute.Current?.NameAt(from) ?? from, DomainRoute.Current?.NameAt(to) ?? to);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using OvirtSpm.Formats.Volume;
+using OvirtSpm.SpmNode.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -10,6 +11,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300), SilenceLimit = TimeSpan.FromMinutes(5);
 
     public NodeClient Node => node;
+
+    public TaskReply Reply => task;
 
     public static Option<string> Guest() => new("--guest") { Description = "all disks in the pool that this watched guest writes to" };
 
@@ -31,7 +34,7 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
     /// Null if no watched guest uses the disk. The caller then falls back to the SPM, which does the work or reports that the disk is in
     /// use.
     /// </returns>
-    public static async Task<RunningGuest?> TryBeginAsync(string? url, GuestWork work, string? on = null)
+    public static async Task<RunningGuest?> TryBeginAsync(string? url, GuestWork work, string? on = null, Action<string>? advise = null)
     {
         if (url is null)
         {
@@ -46,7 +49,8 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         catch (Refusal none) when (work.Guest is null && (none.Reason == GuestWork.NoGuest || none.IsUnknownRoute))
         {
             await host!.DisposeAsync();
-            Failures.AdviseOnConflict("If a guest is using it, run 'spm guest watch' on that host to do this without stopping the guest.");
+            (advise ?? Failures.AdviseOnConflict)(
+                "If a guest is using it, run 'spm guest watch' on that host to do this without stopping the guest.");
             return null;
         }
     }
@@ -60,12 +64,17 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
 
     /// <summary>Runs a task whose result is a volume.</summary>
     public static async Task<VolumeReply?> TryChangeAsync(string? url, GuestWork work, bool asJson, CancellationToken stop) =>
-        await TryRunAsync(url, work, asJson, stop) is not { } done ? null
-        : done.Result ?? throw Refusal.Unknown(
-            $"task {done.Task} completed, but its volume could not be read afterwards. 'spm volume list' shows it.");
+        await TryRunAsync(url, work, asJson, stop) is { } done ? ResultOf(done) : null;
+
+    public static VolumeReply ResultOf(TaskReply done) => done.Result ?? throw Refusal.Unknown(
+        $"task {done.Task} completed, but its volume could not be read afterwards. 'spm volume list' shows it.");
 
     /// <summary>Returns a client for the node that runs a task. The id of a guest task starts with its host id.</summary>
     public static Task<NodeClient> AtAsync(NodeClient asked, string? id) => asked.OnAsync(LiveMark.TryParseTask(id, out var host, out _) ? $"{host}" : null);
+
+    /// <summary>Like <see cref="AtAsync"/>, for a node that is known to forward requests.</summary>
+    public static NodeClient Toward(NodeClient asked, string id) =>
+        LiveMark.TryParseTask(id, out var host, out _) ? asked.Toward(host) : asked;
 
     /// <summary>Polls the task until it has finished or <paramref name="enough"/> is true, even across restarts of its node.</summary>
     /// <param name="stop">Cancels the task; the call then waits for the cancellation to complete.</param>
@@ -79,12 +88,13 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
             {
                 task = stop.IsCancellationRequested && task.State == "running"
                     ? await node.CancelTaskAsync(task.Task) : await node.TaskAsync(task.Task, PollInterval);
-                (waits, lastReply) = (task.Guest?.Waits, Stopwatch.GetTimestamp());
+                (waits, lastReply) = (task.Guest?.Waits ?? task.Details?.Waits, Stopwatch.GetTimestamp());
                 progress?.Report(task.Progress);
             }
             catch (Refusal gone) when (gone.Code == RefusalCode.Unavailable && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
             {
-                waits = "the guest's node is not responding. It resumes the task when it is back.";
+                waits = task.Details is not null ? "its node is not responding."
+                    : "the guest's node is not responding. It resumes the task when it is back.";
                 await Task.Delay(PollInterval, stop);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
@@ -96,12 +106,12 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
                 (progress as IWaitProgress)?.ReportWait($"task {task.Task} is waiting: {reported = waits}");
             }
         }
-        return ResultOrThrow();
+        return ResultOrThrow(progress as DiskProgress);
     }
 
     public ValueTask DisposeAsync() => node.DisposeAsync();
 
-    TaskReply ResultOrThrow()
+    TaskReply ResultOrThrow(DiskProgress? progress)
     {
         var remark = task.Guest?.Remark;
         if (task.State is "cancelled" or "failed")
@@ -113,7 +123,7 @@ sealed class RunningGuest(NodeClient node, TaskReply task) : IAsyncDisposable
         }
         if (task.HasEnded && remark is not null)
         {
-            Console.Error.WriteLine($"spm: {PlainText.Line(remark)}");
+            (progress is null ? DiskOutput.Note : (Action<string>)progress.Note)(remark);
         }
         return task;
     }

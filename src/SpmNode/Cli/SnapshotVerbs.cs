@@ -8,12 +8,10 @@ namespace OvirtSpm.SpmNode.Cli;
 static class SnapshotVerbs
 {
     static readonly Argument<string> disk = new("disk") { Description = "UUID, unique UUID prefix, or alias" };
-    static readonly Argument<string> snapshot = new("snapshot") { Description = "as shown by 'spm snapshot list'" };
-    static readonly Option<string> lun = CommonOptions.Lun();
-    static readonly Option<string> url = CommonOptions.Url();
-    static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
-    static readonly Option<bool> wait = CommonOptions.Wait();
-    static readonly Option<bool> json = CommonOptions.Json();
+    static readonly Argument<string?> snapshot = new("snapshot")
+    {
+        Description = "as shown by 'spm snapshot list'; or write DISK@SNAPSHOT", Arity = ArgumentArity.ZeroOrOne,
+    };
 
     public static Command Create() => new("snapshot",
         "Point-in-time snapshots of disks, including those of running guests") { Take(), List(), Revert(), Delete() };
@@ -54,39 +52,63 @@ static class SnapshotVerbs
         }
     }
 
+    public static async Task TakeAsync(DiskCall call, string[] disks, string? name, string quiesce, string? guest = null, string? on = null)
+    {
+        name = SnapshotList.Checked(name ?? DefaultName(), "snapshot");
+        var work = new GuestWork.Snapshot(name, quiesce) { Disks = disks, Guest = guest };
+        var done = guest is not null ? (await RunningGuest.TryRunAsync(call.Target.Url, work, call.AsJson, call.Stop, on))!
+            : disks is [] ? throw Refusal.Invalid("specify the disks, or --guest.")
+            : await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] });
+        call.Print(new SnapshotTakenReply(name, done.Result, done.Guest), $"took snapshot '{name}'"
+            + (done.Guest is { PauseMilliseconds: { } pause } report
+                ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were {(report.Frozen == true ? "" : "not ")}frozen"
+                : ""));
+    }
+
     static Command Take()
     {
         var disks = new Argument<string[]>("disk")
         {
-            Description = "UUID, unique UUID prefix, or alias; one or more",
+            Description = "one or more disks; or one disk, and a name for the snapshot that no disk has",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var name = new Option<string>("--name") { Description = "snapshot name; the date and time in UTC by default" };
         var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
-        return Verb(new("create", "Take a snapshot of one or more disks, "
-            + "or of all disks of a guest.") { disks, guest, name, quiesce, on, wait }, async (parsed, stop) =>
+        (string Disk, string? Snapshot) Pair(ParseResult it) => (it.GetValue(name) ?? it.GetValue(guest), it.GetValue(disks)) switch
         {
-            var (named, called) = (parsed.GetValue(disks) ?? [], SnapshotList.Checked(parsed.GetValue(name) ?? DefaultName(), "snapshot"));
-            if (named is [] && parsed.GetValue(guest) is null)
+            (null, [var first, var second]) => (first, second),
+            (null, [var only]) => DiskCall.Split(only),
+            _ => ("", null),
+        };
+        return DiskCall.Define(new("create", "Take a snapshot of one or more disks, "
+            + "or of all disks of a guest.") { disks, guest, name, quiesce, on }, async (parsed, call) =>
+        {
+            var (named, called) = (parsed.GetValue(disks) ?? [], parsed.GetValue(name));
+            if (Pair(parsed) is (var one, { } word) && !await IsVolumeAsync(call, named[^1]))
             {
-                throw Refusal.Invalid("specify the disks, or --guest.");
+                (named, called) = ([one], word);
             }
-            var work = new GuestWork.Snapshot(called, parsed.GetValue(quiesce)!) { Disks = named, Guest = parsed.GetValue(guest) };
-            var live = await RunningGuest.TryRunAsync(Target(parsed).Url, work, parsed.GetValue(json), stop, parsed.GetValue(on));
-            var top = live is null
-                ? await ChangeAsync(parsed, new VolumeChange.CreateSnapshot(called, named[1..]) { Volume = named[0] }) : live.Result;
-            Output.Print(parsed.GetValue(json), new SnapshotTakenReply(called, top, live?.Guest), PlainText.Line(
-                $"took snapshot '{called}'"
-                    + (live?.Guest is { PauseMilliseconds: { } pause } report
-                        ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were "
-                            + $"{(report.Frozen == true ? "" : "not ")}frozen" : "")));
-        }).In(DomainScope.Of(disks, guest));
+            await TakeAsync(call, named, called, parsed.GetValue(quiesce)!, parsed.GetValue(guest), parsed.GetValue(on));
+        }).In(parsed => Pair(parsed) is (var one, not null)
+            ? new DomainScope.OfVolumes([one, parsed.GetValue(disks)![^1]]) : DomainScope.Of(disks, guest)(parsed));
     }
 
-    static Command List() => Verb(new("list", "List the snapshots of a disk, newest first.") { disk }, async (parsed, _) =>
+    static async Task<bool> IsVolumeAsync(DiskCall call, string reference)
     {
-        var found = await ReadAsync(parsed);
-        if (parsed.GetValue(json))
+        try
+        {
+            return await call.AskAsync(new GetVolumeRequest(reference)) is not null;
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound && !Guid.TryParse(reference, out _))
+        {
+            return false;
+        }
+    }
+
+    static Command List() => DiskCall.Define(new("list", "List the snapshots of a disk, newest first.") { disk }, async (parsed, call) =>
+    {
+        var found = await call.AskAsync(new ListSnapshotsRequest(parsed.GetValue(disk)!));
+        if (call.AsJson)
         {
             Output.WriteJson(found);
             return;
@@ -95,15 +117,17 @@ static class SnapshotVerbs
         {
             one.Name, $"{one.Taken:yyyy-MM-dd HH:mm:ss} UTC", SizeText.Format(one.VirtualSizeBytes), SizeText.Format(one.AllocatedBytes), one.State, one.Volume,
         }));
-    }).In(DomainScope.Of(disk, onlyReads: true));
+    }, writes: false).In(DomainScope.Of(disk, onlyReads: true));
 
-    static Command Revert()
+    public static Command Revert()
     {
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
-        return Verb(new("revert", "Revert a disk that is not in use to a snapshot. Data written since then is lost, "
-            + "and so are newer snapshots.") { disk, snapshot, yes, wait }, async (parsed, _) =>
+        return DiskCall.Define(new("revert", "Revert a disk that is not in use to a snapshot. Data written since then is lost, "
+            + "and so are newer snapshots.") { disk, snapshot, yes }, async (parsed, call) =>
         {
-            var (found, name) = (await ReadAsync(parsed), parsed.GetValue(snapshot)!.Trim());
+            var (volume, name) = Named(parsed);
+            await call.CheckPrefixAsync(volume);
+            var found = await call.AskAsync(new ListSnapshotsRequest(volume));
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
             if (!parsed.GetValue(yes))
             {
@@ -116,55 +140,30 @@ static class SnapshotVerbs
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            Output.Print(parsed.GetValue(json), await ChangeAsync(parsed, new VolumeChange.Revert(name) { Volume = found.Volume }),
-                PlainText.Line($"reverted the disk to '{name}'"));
-        }).In(DomainScope.Of(disk));
+            await call.ChangeAsync("reverting", new RevertDiskRequest(name) { Disk = found.Volume }, _ => $"reverted the disk to '{name}'");
+        }).In(ScopeOf);
     }
 
     static Command Delete()
     {
         var (pull, speed) = (MergeVerbs.Pull(), RunningGuest.Speed());
-        return Verb(new("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.") { disk, snapshot, pull, speed, wait }, async (parsed, stop) =>
+        var command = new Command("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.")
+            { disk, snapshot, pull, speed };
+        return DiskCall.Define(command, async (parsed, call) =>
         {
-            var (volume, name) = (parsed.GetValue(disk)!, parsed.GetValue(snapshot)!);
-            var work = new GuestWork.Merge(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disks = [volume] };
-            var merged = await RunningGuest.TryChangeAsync(Target(parsed).Url, work, parsed.GetValue(json), stop)
-                ?? (work.Pull ? throw MergeVerbs.PullNeedsGuest : await ChangeAsync(
-                    parsed, new VolumeChange.DeleteSnapshot(name) { Volume = volume, Request = new RequestIds(0, Guid.NewGuid()).Next() }));
-            Output.Print(parsed.GetValue(json), merged, PlainText.Line($"deleted snapshot '{name}'"));
-        }).In(DomainScope.Of(disk));
+            var (volume, name) = Named(parsed);
+            await call.CheckPrefixAsync(volume);
+            var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disk = volume };
+            await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
+        }).In(ScopeOf);
     }
 
-    static Command Verb(Command command, Func<ParseResult, CancellationToken, Task> act)
-    {
-        foreach (var option in (Option[])[lun, url, sectorSize, json])
-        {
-            command.Add(option);
-        }
-        command.SetAction(async (parsed, stop) =>
-        {
-            if (command.Name is "revert" or "delete")
-            {
-                await ShortPrefix.CheckAsync(parsed.GetValue(disk)!, () => StorageKinds.OpenPool(parsed, Target(parsed), sectorSize));
-            }
-            await act(parsed, stop);
-        });
-        return command;
-    }
+    static DomainScope ScopeOf(ParseResult parsed) => new DomainScope.OfVolumes([Named(parsed).Disk]);
 
-    static (string? Lun, string? Url) Target(ParseResult parsed) => CommonOptions.Target(parsed, lun, url);
-
-    static async Task<SnapshotsReply> ReadAsync(ParseResult parsed)
-    {
-        await using var pool = StorageKinds.OpenPool(parsed, Target(parsed), sectorSize);
-        return await pool.AskAsync(new ListSnapshotsRequest(parsed.GetValue(disk)!));
-    }
-
-    static async Task<VolumeReply> ChangeAsync(ParseResult parsed, VolumeChange change)
-    {
-        await using var pool = StorageKinds.OpenPool(parsed, Target(parsed), sectorSize, wait);
-        return await TerminalProgress.RunAsync("merging", parsed.GetValue(json) || !change.IsMerge, progress => pool.AskAsync(change, progress));
-    }
+    static (string Disk, string Snapshot) Named(ParseResult parsed) =>
+        (parsed.GetValue(snapshot) is { } given ? (parsed.GetValue(disk)!, given) : DiskCall.Split(parsed.GetValue(disk)!))
+            is (var volume, { } name) ? (volume, name.Trim())
+            : throw Refusal.Invalid("specify the snapshot after the disk, as in 'db monday'.");
 }
 
 /// <param name="Disk">The new top volume of the first disk.</param>

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Help;
+using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
 using OvirtSpm.SpmNode.Domains;
@@ -17,33 +19,42 @@ public static class SpmCommand
 {
     static readonly OrderedDictionary<string, Func<Command>> groups = new()
     {
-        ["init"] = InitVerbs.Init,
-        ["join"] = InitVerbs.Join,
-        ["doctor"] = DoctorVerb.Create,
-        ["domain"] = DomainVerbs.Create,
+        ["status"] = NodeCommands.CreateStatus,
         ["disk"] = DiskVerbs.Create,
-        ["volume"] = VolumeVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
         ["backup"] = BackupDirectoryVerbs.Create,
         ["template"] = TemplateVerbs.Create,
-        ["image"] = ImageVerbs.Create,
-        ["metadata"] = () => StorageKinds.Command("metadata").In(DomainScope.Storage),
-        ["lease"] = LeaseVerbs.Create,
-        ["journal"] = JournalVerbs.Create,
-        ["events"] = EventsVerb.Create,
+        ["guest"] = GuestVerbs.Create,
         ["task"] = TaskVerbs.Create,
+        ["init"] = InitVerbs.Init,
+        ["join"] = InitVerbs.Join,
+        ["host"] = HostCommands.Create,
+        ["domain"] = DomainVerbs.Create,
+        ["access"] = AccessVerbs.Create,
+        ["libvirt"] = LibvirtVerbs.Create,
+        ["volume"] = VolumeVerbs.Create,
+        ["lease"] = LeaseVerbs.Create,
         ["node"] = NodeCommands.CreateNode,
         ["gateway"] = GatewayHost.Create,
-        ["status"] = NodeCommands.CreateStatus,
-        ["host"] = HostCommands.Create,
-        ["access"] = AccessVerbs.Create,
-        ["guest"] = GuestVerbs.Create,
-        ["libvirt"] = LibvirtVerbs.Create,
+        ["manual"] = ManualVerb.Create,
+        ["doctor"] = DoctorVerb.Create,
+        ["events"] = EventsVerb.Create,
+        ["journal"] = JournalVerbs.Create,
+        ["metadata"] = () => StorageKinds.Command("metadata").In(DomainScope.Storage),
+        ["image"] = ImageVerbs.Create,
         ["demo"] = () => DemoVerb.Create().In(DomainScope.None),
         ["bench"] = BenchVerbs.Create,
-        ["manual"] = ManualVerb.Create,
         ["complete"] = () => Manual.NameCompletion.Create(Create),
     };
+
+    /// <summary>The headings in the help, by the first of the groups above that they apply to.</summary>
+    static readonly Dictionary<string, string> sections = new()
+    {
+        ["status"] = "Everyday commands", ["init"] = "Administration commands", ["doctor"] = "Diagnostic commands",
+    };
+
+    /// <summary>The terminal has closed. Unlike an interrupt, this does not cancel a task that a node completes by itself.</summary>
+    internal static bool HasHungUp { get; private set; }
 
     /// <param name="first">
     /// The first argument. If it names a group, only that group is built: JIT-compiling all of them would dominate a short command's run
@@ -51,7 +62,9 @@ public static class SpmCommand
     /// </param>
     internal static RootCommand Create(string first = "")
     {
-        var root = new RootCommand("A storage pool manager for virtual machines on shared block storage.");
+        var root = new RootCommand("Manages the disks of virtual machines on shared LUNs, shared directories and local storage.");
+        var help = root.Options.OfType<HelpOption>().Single();
+        help.Action = new Manual.GroupedHelp((SynchronousCommandLineAction)help.Action!, sections);
         foreach (var name in groups.Keys)
         {
             if (name == first || !groups.ContainsKey(first))
@@ -96,7 +109,7 @@ public static class SpmCommand
     /// </remarks>
     static void ShutDownOnHangup(PosixSignalContext signal)
     {
-        signal.Cancel = true;
+        signal.Cancel = HasHungUp = true;
         Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "
             + "it running, start it as a service or with nohup.");
         ProcessIdentity.Own.Signal(Native.SIGTERM);

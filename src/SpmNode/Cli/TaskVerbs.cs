@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -6,7 +7,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm task …</c>: long-running tasks of the SPM, and the nodes' tasks on running guests.</summary>
 static class TaskVerbs
 {
-    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1), HostTimeout = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
@@ -42,24 +43,13 @@ static class TaskVerbs
         }),
     };
 
-    /// <summary>Lists the SPM's tasks and the guest tasks of every host that responds.</summary>
+    /// <summary>Lists the SPM's tasks and those of every host that responds.</summary>
     static async Task<IReadOnlyList<TaskReply>> ListAsync(NodeClient node)
     {
         var leading = await node.TasksAsync();
-        var ofGuests = await Task.WhenAll((await node.HostsAsync()).Where(host => host is { State: "live" or "unknown", HostId: > 0, Url.Length: > 0 }).Select(async host =>
-        {
-            await using var there = TokenClient.OfUser(node.Address, HostTimeout);
-            try
-            {
-                return await (await there.OnAsync($"{host.HostId}")).GuestTasksAsync();
-            }
-            catch (Refusal)
-            {
-                // The host runs an earlier release or is unreachable.
-                return [];
-            }
-        }));
-        return [.. leading, .. ofGuests.SelectMany(some => some)];
+        var others = await Task.WhenAll(
+            PoolHosts.TasksAsync(node, host => host.GuestTasksAsync()), PoolHosts.TasksAsync(node, host => host.DiskTasksAsync()));
+        return [.. leading, .. others.SelectMany(some => some)];
     }
 
     static Command Verb(string name, string what, Argument[] arguments, Func<NodeClient, ParseResult, CancellationToken, Task<int>> act)
@@ -101,8 +91,10 @@ static class TaskVerbs
             [
                 ["task", one.Task], ["kind", one.Kind], ["volume", one.Volume], ["state", $"{one.State}, {one.Progress:P0}"],
                 .. one.Error is null ? Array.Empty<string[]>() : [["error", one.Error]],
-                .. new[] { ("guest", one.Guest?.Name), ("waiting", one.Guest?.Waits), ("remark", one.Guest?.Remark) }
+                .. new[] { ("guest", one.Guest?.Name), ("waiting", one.Guest?.Waits ?? one.Details?.Waits), ("remark", one.Guest?.Remark) }
                     .Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),
+                .. (one.Details?.Moves ?? []).Select(move => new[] { "disk", DiskOutput.Describe(move) }),
+                .. (one.Details?.Notes ?? []).Select(note => new[] { "remark", note }),
             ]);
         }
         return one.State is "failed" or "cancelled" ? 1 : 0;

@@ -42,13 +42,18 @@ static class TemplateVerbs
             var gone = await pool.AskAsync(new ForgetTemplateRequest(parsed.GetValue(reference)!));
             Output.Print(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
         }),
+        DiskDeleteVerb.Create(isTemplate: true),
         StorageKinds.Command("template serve"),
     };
 
     /// <summary>Fetches a template with a progress bar. Creating a volume would fetch it too, but without showing progress.</summary>
     public static async Task FetchIfElsewhereAsync(IStoragePool pool, string template, bool asJson, CancellationToken stop)
     {
-        if (await pool.AskAsync(new GetVolumeRequest(template)) is { From.Fetched: false } known)
+        if (DomainRoute.Current is { Origin: { } here, Chosen: { } there })
+        {
+            await DiskOutput.ShowAsync("copying", asJson, bar => new DomainPair(here.Url, there.Url, bar, stop).ReplicateAsync(template));
+        }
+        else if (await pool.AskAsync(new GetVolumeRequest(template)) is { From.Fetched: false } known)
         {
             await TerminalProgress.RunAsync($"fetching {known.Alias ?? known.Volume}", asJson, progress => pool.AskAsync(new FetchTemplateRequest(known.Volume), progress, stop));
         }

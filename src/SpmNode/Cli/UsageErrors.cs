@@ -17,7 +17,8 @@ static class UsageErrors
             // 'spm' or 'spm volume' alone lists the commands. Unless help was requested, use stderr, so that a script with an empty
             // variable does not mistake the list for a result.
             var asked = parsed.UnmatchedTokens.Count > 0;
-            command.Parse(["--help"]).Invoke(new InvocationConfiguration { Output = asked ? Console.Out : Console.Error });
+            parsed.RootCommandResult.Command.Parse([.. NameOf(parsed.CommandResult).Split(' ')[1..], "--help"])
+                .Invoke(new InvocationConfiguration { Output = asked ? Console.Out : Console.Error });
             return asked ? 0 : 2;
         }
         var verb = NameOf(parsed.CommandResult);
@@ -25,7 +26,7 @@ static class UsageErrors
         // An unknown subcommand also causes a "missing command" error; report only the cause.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
         {
-            messages = [$"unknown command '{verb} {unknown}'.{Suggestion(unknown, command.Subcommands.Select(one => one.Name))}"];
+            messages = [$"unknown command '{verb} {unknown}'.{CommandSuggestion.For(unknown, parsed.CommandResult)}"];
         }
         return Failures.Report($"{string.Join('\n', messages)}\nTry: {verb} --help", nameof(RefusalCode.Invalid));
     }
@@ -52,7 +53,8 @@ static class UsageErrors
     /// <summary>
     /// Returns the full command name. The root is always "spm": the parser names it after the process, which may be another program.
     /// </summary>
-    static string NameOf(CommandResult result) => result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
+    public static string NameOf(CommandResult result) =>
+        result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 
     static string Explain(ParseError error, ParseResult parsed)
     {

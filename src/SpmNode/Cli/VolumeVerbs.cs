@@ -28,9 +28,10 @@ static class VolumeVerbs
         return command;
     }
 
-    static Command Verbs() => new("volume", "Virtual disks")
+    static Command Verbs() => new("volume", "Volumes, the layers that disks consist of; 'spm disk' has the everyday commands")
     {
         CreateVolume(),
+        DiskVerbs.Clone().As("clone", "disk clone"),
         Verb("list", "List the volumes of a domain.", [], writes: false, async (pool, parsed) =>
             VolumeOutput.Print(await pool.AskAsync(new ListVolumesRequest()), parsed.GetValue(json))).In(DomainScope.All),
         Info(),
@@ -75,11 +76,11 @@ static class VolumeVerbs
         Set(),
     };
 
-    static readonly Option<bool> wipe = new("--wipe")
+    internal static readonly Option<bool> wipe = new("--wipe")
     {
         Description = "zero the volume first, so that the next owner of the space cannot read the old content",
     };
-    static readonly Option<bool> discard = new("--discard")
+    internal static readonly Option<bool> discard = new("--discard")
     {
         Description = "discard the volume's blocks, so that a thin LUN can reclaim the space",
     };
@@ -104,12 +105,14 @@ static class VolumeVerbs
             VolumeOutput.WarnOfNamesakes(volume);
         }, [generation, .. options]).In(DomainScope.Of(reference));
 
+    internal static Option<string> PathOption() => new Option<string>("--print")
+    {
+        Description = "libvirt-path: the disk's permanent path for libvirt; virt-install: that path with the options for --disk",
+    }.AcceptOnlyFromAmong("libvirt-path", "virt-install");
+
     static Command Info()
     {
-        var print = new Option<string>("--print")
-        {
-            Description = "libvirt-path: the disk's permanent path for libvirt; virt-install: that path with the options for --disk",
-        }.AcceptOnlyFromAmong("libvirt-path", "virt-install");
+        var print = PathOption();
         return Verb("info", "Show the details of a volume.", [reference], writes: false, parsed => parsed.GetValue(print),
             async (pool, parsed, form) =>
             {
@@ -255,13 +258,13 @@ static class VolumeVerbs
             {
                 await SourceFile.CheckAsync(adopted, isRaw: asked.Format == "raw", stop);
             }
-            var across = DomainRoute.Current is { Origin: { } here, Chosen: { } there }
-                ? new DomainPair(here.Url, there.Url, asJson, stop) : null;
             if (asked is { Parent: { } origin, Now: false })
             {
-                await (across?.ReplicateAsync(origin) ?? TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop));
+                await TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop);
             }
-            var created = await WithRetryHint(asked.Request!, () => across is not null && asked.Source is not null ? across.CopyAsync(asked)
+            var across = asked.Source is null ? null : DomainRoute.Current;
+            var created = await WithRetryHint(asked.Request!, () => across is { Origin: { } here, Chosen: { } there }
+                ? DiskOutput.ShowAsync("copying", asJson, progress => new DomainPair(here.Url, there.Url, progress, stop).CopyAsync(asked))
                 : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
                     asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
             if (asked.Flat && created.Flat != true)

@@ -9,6 +9,7 @@ using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Gateway;
 
@@ -123,7 +124,11 @@ static class NodeHost
         await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
-            NodeLog.OpenAudit(), peers?.Others) { Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath) });
+            NodeLog.OpenAudit(), peers?.Others)
+        {
+            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
+            Disks = new DiskService(domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State))),
+        });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {
             app.MapGet(AccessCopy.Route, Role.Admin, (HttpContext http) => Access.CallerOf(http) == NodeLinks.Gateway

@@ -33,13 +33,12 @@ static class CommandScopes
 
     public static bool LacksScope(Command command) => AccessesDomain(command) && !declared.TryGetValue(command, out _);
 
-    public static DomainScope Of(ParseResult parsed) => parsed.CommandResult.Command switch
-    {
-        // The parser has chosen another action, such as the help.
-        var command when parsed.Action != command.Action || !AccessesDomain(command) => DomainScope.None,
-        var command when declared.TryGetValue(command, out var scope) => scope(parsed),
-        var command => throw new InvalidOperationException($"the command '{command.Name}' must declare its DomainScope with In()."),
-    };
+    /// <remarks>The parser may have chosen another action than the command's, such as the help.</remarks>
+    public static DomainScope Of(ParseResult parsed) => parsed.CommandResult.Command is var command
+        && parsed.Action == command.Action && AccessesDomain(command) ? Of(command)(parsed) : DomainScope.None;
+
+    public static Func<ParseResult, DomainScope> Of(Command command) => declared.TryGetValue(command, out var scope) ? scope
+        : throw new InvalidOperationException($"the command '{command.Name}' must declare its DomainScope with In().");
 
     static bool AccessesDomain(Command command) => Takes(command, "--url") || Takes(command, "--domain");
 

@@ -1,21 +1,26 @@
 using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Disks;
 
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Moves and copies volumes from one domain to another, through their nodes.</summary>
 /// <param name="from">The address of a node of the source domain.</param>
-/// <param name="isQuiet">Show no progress.</param>
-sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken stop)
+sealed class DomainPair(string from, string to, DiskProgress progress, CancellationToken stop)
 {
     static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(20);
 
     /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
+        await RequireProtectionAsync(volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
         var moved = await AcrossFailoversAsync(async () =>
-            await RunningGuest.TryChangeAsync(from, work, isQuiet, stop) ?? await FetchAsync(new ArrivalRequest("", volume)));
+        {
+            await using var running = await RunningGuest.TryBeginAsync(from, work);
+            return running is null ? await FetchAsync(new ArrivalRequest("", volume))
+                : RunningGuest.ResultOf(await running.FollowAsync(_ => false, progress, stop));
+        });
         await (DomainRoute.Current is null ? Task.CompletedTask : RelinkAsync(moved));
         return moved;
     }
@@ -23,12 +28,12 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
     /// <summary>Copies a template under its own UUID, unless the target has it.</summary>
     public Task<VolumeReply> ReplicateAsync(string template) => AcrossFailoversAsync(() => FetchAsync(new ReplicaRequest("", template)));
 
-    public Task<VolumeReply> CopyAsync(CreateVolumeRequest request) => TerminalProgress.RunAsync("copying", isQuiet, async progress =>
+    public async Task<VolumeReply> CopyAsync(CreateVolumeRequest request)
     {
         await using var source = CommandPorts.OpenRemoteTransfer(from);
         await using var target = CommandPorts.OpenRemoteTransfer(to);
         return await source.CopyAsync(request, target, progress, stop);
-    });
+    }
 
     /// <summary>Updates libvirt's definitions on all hosts of the target domain. The volume has moved even if that fails.</summary>
     public async Task RelinkAsync(VolumeReply moved)
@@ -43,37 +48,48 @@ sealed class DomainPair(string from, string to, bool isQuiet, CancellationToken 
             }
             catch (Refusal failed)
             {
-                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: if a libvirt guest on '{host.Name}' has the disk "
-                    + $"{moved.Alias ?? moved.Volume}, run 'spm guest attach' there: {failed.Message}"));
+                progress.Note($"warning: if a libvirt guest on '{host.Name}' has the disk "
+                    + $"{moved.Alias ?? moved.Volume}, run 'spm guest attach' there: {failed.Message}");
             }
         }));
+    }
+
+    async Task RequireProtectionAsync(string volume)
+    {
+        // The move itself reports an unknown volume, or completes an interrupted attempt.
+        await using var source = TokenClient.OfUser(from);
+        if (await DomainQuery.AskAsync([source], (node, _) => node.AskAsync(new GetVolumeRequest(volume)), Timeout.InfiniteTimeSpan)
+            is [{ Value.Protected: true }])
+        {
+            await using var target = TokenClient.OfUser(to);
+            Releases.RequireProtection(await target.HostsAsync(), "the protected disk was not moved");
+        }
     }
 
     async Task<VolumeReply> AcrossFailoversAsync(Func<Task<VolumeReply>> attempt)
     {
         await using var source = TokenClient.OfUser(from);
         await using var target = TokenClient.OfUser(to);
-        return await new FailoverWait([source, target], null, stop).RunAsync(attempt);
+        return await new FailoverWait([source, target], progress, stop).RunAsync(attempt);
     }
 
-    Task<VolumeReply> FetchAsync(ArrivalRequest request) =>
-        TerminalProgress.RunAsync(request is ReplicaRequest ? "copying" : "moving", isQuiet, async progress =>
+    async Task<VolumeReply> FetchAsync(ArrivalRequest request)
+    {
+        await using var source = TokenClient.OfUser(from);
+        await using var target = TokenClient.OfUser(to);
+        var (spm, id) = (DomainTransfer.SpmOf(await source.StatusAsync()), new RequestIds(0, Guid.NewGuid()).Next());
+        var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
+        try
         {
-            await using var source = TokenClient.OfUser(from);
-            await using var target = TokenClient.OfUser(to);
-            var (spm, id) = (DomainTransfer.SpmOf(await source.StatusAsync()), new RequestIds(0, Guid.NewGuid()).Next());
-            var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
-            try
-            {
-                return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
-            }
-            catch (Refusal refused) when (DomainRoute.Current is not null && refused.Reason is null
-                && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
-            {
-                throw await OlderSpmAsync() is not { } older ? refused : new Refusal(refused.Code,
-                    $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
-            }
-        });
+            return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
+        }
+        catch (Refusal refused) when (DomainRoute.Current is not null && refused.Reason is null
+            && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
+        {
+            throw await OlderSpmAsync() is not { } older ? refused : new Refusal(refused.Code,
+                $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
+        }
+    }
 
     async Task<string?> OlderSpmAsync() =>
         (await DomainQuery.AskAsync([new DomainNode("", from), new DomainNode("", to)], EarlierSpm.FindAsync))

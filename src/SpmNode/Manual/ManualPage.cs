@@ -46,7 +46,7 @@ static class ManualPage
         page.Append($".SH NAME\n{Escaped(Joined(verb.Name))} \\- {Escaped(FirstSentence(about))}\n");
         page.Append($".SH SYNOPSIS\n.B {Escaped(verb.Name)}\n{Escaped(help["Usage"][0].Term[(root.Name.Length + verb.Name.Length - Verb.Program.Length)..].Trim())}\n");
         page.Append($".SH DESCRIPTION\n{Escaped(about)}\n");
-        foreach (var heading in new[] { "Arguments", "Commands", "Options" })
+        foreach (var heading in help.Sections.Keys.Except(["Description", "Usage"]).OrderBy(one => one is "Options" or "Examples"))
         {
             Append(page, heading, help[heading]);
         }

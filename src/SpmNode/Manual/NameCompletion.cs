@@ -41,7 +41,7 @@ static class NameCompletion
     static Kind KindOf(Command command, Symbol symbol) => (command.Name, symbol.Name) switch
     {
         (_, "disk" or "volume") or ("create", "--parent" or "--from") => Kind.Disk,
-        (_, "template") => Kind.Template,
+        (_, "template" or "--template") => Kind.Template,
         (_, "snapshot") => Kind.Snapshot,
         (_, "HOST" or "--on") or ("handover", "--to") => Kind.Host,
         _ => Kind.None,

@@ -55,7 +55,7 @@ async function run(what) {
     tell(what.done(reply));
   } catch (refused) {
     if (!(refused instanceof Refused)) throw refused;
-    const host = refused.status === 307 && (refused.host ?? leader());
+    const host = refused.status === 307 && leader();
     const words = refused.message + (host ? ` Open the web UI of ${host.name}: ${host.url}` : '');
     if (current === what && box.open) say(find('ask-refused'), words);
     else tell(words);

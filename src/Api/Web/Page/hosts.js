@@ -52,7 +52,8 @@ function draw(row, host) {
   say(state.lastChild, host.says.more ?? '');
   say(lease, host.margin === undefined ? '–' : `${host.margin} of ${host.lasts} s`);
   lease.className = host.margin < host.lasts / 3 ? 'bad' : '';
-  say(build, host.build ?? '');
+  say(build, (host.build ?? '').replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1'));
+  build.title = host.build ?? '';
   const wanted = may('admin') && host.kind === 'node' && !isLost(host) ? [!leader() ? null : host.role === 'spm' ? 'Hand over' : host.maintenance ? null : 'Make SPM', host.maintenance ? 'End maintenance' : 'Maintenance'].filter(Boolean) : [];
   list(acts, wanted, (word) => word, () => make('button'), (button, word) => {
     say(button, word);

@@ -15,54 +15,35 @@ export function jobsOf(row) {
   return [
     hasChains() && ['Snapshot', takeSnapshot],
     ['Resize', resize],
-    row.on.length ? pool.node.kind === 'block' && allocated(row) < row.maximum && ['Extend', extend] : ['Delete', deleteDisk],
+    row.on.length ? pool.node.kind === 'block' && allocated(row) < row.maximum && ['Extend', extend]
+      : !row.protected && ['Delete', deleteDisk],
   ].filter(Boolean);
 }
 
 export const allocated = (volume) => pool.disks.get(volume.uuid)?.allocated ?? volume.allocated;
 
-// crypto.randomUUID is missing on plain HTTP.
-const newUuid = () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'
-  .replace(/x/g, () => (crypto.getRandomValues(new Uint8Array(1))[0] % 16).toString(16));
+// Starts a disk operation, and waits for its task.
+async function run(method, path, body) {
+  let task = await ask(method, `/disks${path}`, body, { Prefer: 'respond-async' });
+  while (!task.hasEnded) task = await ask('GET', `/disk-tasks/${encodeURIComponent(task.task)}?wait=10`);
+  if (task.state !== 'done') throw new Refused(409, task.error ?? 'The task was cancelled.');
+  return task;
+}
 
 export function createDisk() {
-  // Chosen once, so that repeating a request whose reply was lost creates one disk.
-  const volume = newUuid();
   confirm({
     title: 'New disk',
     text: 'The disk is thin: it uses space only as its guest writes.',
     yes: 'Create',
     name: { label: 'Name', value: '' },
     field: { label: 'Size', unit: 'GiB', value: 20 },
-    call: (value, alias) =>
-      ask('POST', '/volumes', { volume, alias, virtualSizeBytes: Math.round(value * GiB), format: 'cow', unique: true }),
-    done: (reply) => `Created ${reply.alias}.`,
+    call: (value, name) => run('POST', '', { name, sizeBytes: Math.round(value * GiB) }),
+    done: (task) => `Created ${task.result.alias}.`,
   });
 }
 
-const writerOf = async (disk) => hasChains() && (await ask('GET', `/volumes/${disk.uuid}/snapshots`)).host;
-
-// The node of a running guest does the work; without a guest, the SPM does.
-async function liveOrStopped(disk, work, stopped) {
-  const host = await writerOf(disk);
-  if (!host) return stopped();
-  const there = { 'Spm-Host': `${host}` };
-  let task;
-  try {
-    task = await ask('POST', '/guest-tasks', { ...work, id: newUuid(), disks: [disk.uuid] }, there);
-  } catch (refused) {
-    if (refused.reason === 'NO_GUEST') return stopped();
-    throw Object.assign(refused, { host: pool.hosts.get(`${host}`) });
-  }
-  while (!task.hasEnded) task = await ask('GET', `/guest-tasks/${encodeURIComponent(task.task)}?wait=10`, undefined, there);
-  if (task.state !== 'done') throw new Refused(409, task.error ?? 'The task was cancelled.');
-  return task;
-}
-
-const change = (disk, body) => ask('POST', `/volumes/${disk.uuid}/changes`, body);
-
 async function extendTo(disk, sizeBytes) {
-  const host = await writerOf(disk);
+  const { host } = await ask('GET', `/volumes/${disk.uuid}/snapshots`);
   return ask('POST', `/volumes/${disk.uuid}/extend`, { sizeBytes }, host ? { 'Spm-Host': `${host}` } : {});
 }
 
@@ -72,7 +53,7 @@ function takeSnapshot(disk) {
     text: 'The snapshot keeps the current content of this disk. A running guest keeps running.',
     yes: 'Take snapshot',
     name: { label: 'Name', value: new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-') },
-    call: (_, name) => liveOrStopped(disk, { work: 'snapshot', name }, () => change(disk, { change: 'snapshot', snapshot: name })),
+    call: (_, name) => run('POST', `/${disk.uuid}/snapshots`, { name }),
     done: () => `Took a snapshot of ${disk.name}.`,
   });
 }
@@ -86,8 +67,7 @@ function resize(disk) {
     call: (value) => {
       const virtualSizeBytes = Math.round(value * GiB);
       if (virtualSizeBytes <= disk.size) throw new Refused(400, `Enter more than the current size, ${size(disk.size)}.`);
-      return liveOrStopped(disk, { work: 'resize', virtualSizeBytes },
-        () => (disk.format === 'raw' ? extendTo(disk, virtualSizeBytes) : change(disk, { change: 'resize', virtualSizeBytes })));
+      return run('POST', `/${disk.uuid}/resize`, { sizeBytes: virtualSizeBytes });
     },
     done: () => `Resized ${disk.name}.`,
   });
@@ -104,19 +84,21 @@ function extend(disk) {
   });
 }
 
-function deleteDisk(disk) {
+async function deleteDisk(disk) {
+  const { definedIn = [] } = await ask('GET', `/disks/${disk.uuid}`).catch(() => ({}));
+  const users = definedIn.map(({ guest, host }) => `Guest ${guest} on ${host} will not start without it.`).join(' ');
   confirm({
     title: `Delete ${disk.name}?`,
     text: `This permanently deletes the disk${disk.snapshots.length ? ` and its ${many(disk.snapshots.length, 'snapshot')}` : ''}. `
-      + 'A guest that is shut down may still need it. Type its name to confirm.',
+      + `${users || 'A guest that is shut down may still need it.'} Type its name to confirm.`,
     yes: 'Delete disk',
     danger: true,
     name: { label: 'Name', value: '' },
     call: (_, name) => {
       if (name.normalize() !== disk.name.trim().normalize()) throw new Refused(400, `That is not the name of this disk, ${disk.name}.`);
-      return ask('DELETE', `/volumes/${disk.uuid}?withSnapshots=${disk.snapshots.length > 0}`);
+      return run('DELETE', `/${disk.uuid}`);
     },
-    done: (reply) => `Deleted ${disk.name}; ${size(reply.freedBytes)} freed.`,
+    done: (task) => `Deleted ${disk.name}; ${size(task.deleted.freedBytes)} freed.`,
   });
 }
 
@@ -127,8 +109,7 @@ function deleteSnapshot({ disk, name }) {
     text: `${disk.name} keeps its current content, but can no longer be reverted to this snapshot.`,
     yes: 'Delete snapshot',
     danger: true,
-    call: () => liveOrStopped(disk, { work: 'merge', snapshotName: name },
-      () => change(disk, { change: 'delete-snapshot', snapshot: name })),
+    call: () => run('DELETE', `/${disk.uuid}/snapshots/${encodeURIComponent(name)}`),
     done: () => `Deleted snapshot ${name}.`,
   });
 }

@@ -3,7 +3,7 @@ import { confirm } from './ask.js';
 import { bar, find, list, make, say } from './dom.js';
 import { many, size, span, time } from './format.js';
 import { ask } from './node.js';
-import { leader, may, pool, standing, verdict, volumeName } from './pool.js';
+import { fillsUp, leader, may, pool, standing, verdict, volumeName } from './pool.js';
 
 const words = { bad: 'Urgent', care: 'Warning', note: 'Note' };
 
@@ -69,7 +69,7 @@ export function drawSpace() {
   const space = pool.space;
   find('space-part').hidden = !space;
   if (!space) return;
-  const level = { full: 'bad', reserve: 'bad', soon: 'care', low: 'care' }[space.level] ?? '';
+  const level = { full: 'bad', reserve: 'bad', soon: 'care', low: 'care' }[space.level] ?? (fillsUp(space) ? 'care' : '');
   const free = find('space-free');
   if (!free.lastElementChild) free.append(make('span'), make('small'));
   say(free.firstChild, `${size(space.freeBytes)} free`);

@@ -52,6 +52,9 @@ export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' |
 // A lost host with active volumes is urgent: its guests may be down, and their disks cannot be used elsewhere.
 const hasVolumes = (host) => [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
+// The node warns only shortly before the pool is full, but adding storage can take days.
+export const fillsUp = (space) => space.secondsToFull < 7 * 86400;
+
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
 
 // The health summary: the worst problems in one sentence, their consequences, and the warnings that it does not cover.
@@ -104,6 +107,7 @@ export function verdict() {
   said.sort((a, b) => order[a.level] - order[b.level]);
   const others = said.filter((one) => one.level !== 'note');
   if (!facts.length && others.length) fact(others[0].level, many(others.length, 'warning'));
+  if (space?.level === 'ample' && fillsUp(space)) fact('care', `the pool will be full in ${span(space.secondsToFull)} at this rate`);
   const text = facts.slice(0, 2).map((one) => one.text).join(', and ') || 'all is well';
   return { level: facts[0]?.level ?? 'good', text: text.replace(/^(the|there|guest|only|space|all)\b/, (first) => first[0].toUpperCase() + first.slice(1)), means: facts.map((one) => one.means).filter(Boolean).join(' '), said };
 }

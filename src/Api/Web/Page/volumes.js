@@ -88,7 +88,7 @@ function stateOf(volume) {
 const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '');
 
 function create() {
-  const row = make('tr', '', make('th', '', make('span')), make('td', 'wide'), make('td', '', make('span'), make('span', 'beside')),
+  const row = make('tr', '', make('th', '', make('span'), make('span', 'tag')), make('td', 'wide'), make('td', '', make('span'), make('span', 'beside')),
     make('td', 'number wide'), make('td', 'number'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
@@ -99,6 +99,7 @@ function draw(row, volume) {
   const says = stateOf(volume), bytes = used(volume), written = pool.disks.get(volume.uuid)?.written;
   row.className = volume.disk ? 'snapshot' : '';
   say(name.firstChild, volume.name);
+  say(name.lastChild, volume.protected ? 'protected' : '');
   name.title = volume.uuid;
   state.className = says.level ?? '';
   say(state.firstChild, says.text);

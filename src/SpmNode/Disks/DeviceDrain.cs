@@ -1,18 +1,20 @@
-using OvirtSpm.Api.Client;
+using OvirtSpm.SpmNode.Cli;
 
-namespace OvirtSpm.SpmNode.Cli;
+namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Drives a drain: the SPM moves what is read-only, and a temporary snapshot makes a running guest's disk read-only.</summary>
 /// <remarks>All state is in the domain, so repeating an interrupted command completes it.</remarks>
 sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
 {
+    public const string Kind = "drain-device";
+
     const string Snapshot = "spm-drain";
 
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
 
     /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>
-    public async Task<DrainDeviceReply> RunAsync(IProgress<double> progress)
+    public async Task RunAsync(DiskProgress progress)
     {
         for (var moved = 0L; ;)
         {
@@ -30,14 +32,26 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
                 tried[written.Volume] = await TrySnapshotAsync(written.Volume);
                 continue;
             }
-            return reply.LeftBytes == 0 ? reply with { MovedBytes = moved } : throw Refusal.Conflict(
+            if (reply.LeftBytes == 0)
+            {
+                progress.Change(details => details with { Lun = reply with { MovedBytes = moved } });
+                return;
+            }
+            throw Refusal.Conflict(
                 $"{SizeText.Format(reply.LeftBytes)} remain on {reply.Path}. Resolve the following, and repeat the command: "
                 + string.Join(' ', reply.Blocked.Select(one => $"{one.Reason} {tried.GetValueOrDefault(one.Volume)}".TrimEnd())));
         }
     }
 
-    public async Task<DrainDeviceReply> CancelAsync()
+    public async Task<DrainDeviceReply> CancelAsync(Action<string> note)
     {
+        // The next batch of a running drain would close the LUN again. Its task may name the LUN differently, so stop them all.
+        var tasks = await PoolHosts.TasksAsync(node, host => host.DiskTasksAsync());
+        foreach (var running in tasks.Where(task => task is { Kind: Kind, HasEnded: false }))
+        {
+            await node.EndTaskAsync(running.Task);
+            note($"stopped the task that was draining {running.Volume}");
+        }
         var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), stop);
         await MergeSnapshotsAsync();
         return reply;

@@ -1,0 +1,91 @@
+using System.Text.Json.Serialization;
+
+namespace OvirtSpm.Contracts;
+
+/// <summary>A disk or a template, with its snapshots.</summary>
+/// <param name="Volume">The top volume. It changes with snapshots and merges, while the image stays.</param>
+/// <param name="Guests">The running guests that use the disk.</param>
+/// <param name="Hosts">The hosts on which the disk is active.</param>
+/// <param name="UsedBytes">The space of the disk and its snapshots, excluding its template.</param>
+/// <param name="Snapshots">The snapshots, newest first.</param>
+public sealed record DiskInfoReply(
+    string Name, string Volume, string Image, string State, IReadOnlyList<string> Guests, IReadOnlyList<string> Hosts, long SizeBytes,
+    long UsedBytes, IReadOnlyList<string> Problems, IReadOnlyList<DiskSnapshotReply> Snapshots, string Format, bool Protected)
+{
+    /// <summary>The libvirt guests whose definitions name the disk. Lists of disks omit this.</summary>
+    public IReadOnlyList<DefinedGuestReply>? DefinedIn { get; init; }
+
+    /// <summary>The hosts whose guests are unknown, because their nodes did not answer.</summary>
+    public IReadOnlyList<string>? UncheckedHosts { get; init; }
+}
+
+public sealed record DiskSnapshotReply(string Name, string Volume, string State, long SizeBytes, long UsedBytes);
+
+public sealed record DefinedGuestReply(string Guest, string Host);
+
+/// <summary>An operation that any node accepts, whether the disks are in use or not.</summary>
+public abstract record DiskRequest
+{
+    /// <summary>The disk's name, or the UUID of its image or top volume.</summary>
+    [JsonIgnore]
+    public string Disk { get; init; } = "";
+
+    /// <summary>R24: the request id, which must stay the same on every retry; optional.</summary>
+    public string? Request { get; init; }
+}
+
+/// <summary>Creates a disk under a name that no other disk of the domain has.</summary>
+/// <param name="SizeBytes">The virtual size; 0 for that of the template.</param>
+/// <param name="Format"><c>cow</c> (thin) or <c>raw</c>.</param>
+/// <param name="Template">The disk starts with the content of this template, and stores only its changes.</param>
+public sealed record CreateDiskRequest(string Name, long SizeBytes = 0, string Format = "cow", string? Template = null) : DiskRequest;
+
+/// <summary>Creates an independent copy. A running disk is copied from a temporary snapshot.</summary>
+/// <param name="Snapshot">Copy this snapshot instead of the present content.</param>
+public sealed record CloneDiskRequest(string Name, string? Snapshot = null) : DiskRequest;
+
+/// <param name="SizeBytes">The new virtual size, which cannot be less than the present one.</param>
+public sealed record ResizeDiskRequest(long SizeBytes) : DiskRequest;
+
+/// <param name="Quiesce">Freeze a running guest's file systems through its agent: <c>off</c>, <c>try</c> or <c>must</c>.</param>
+/// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>
+public sealed record SnapshotDiskRequest(string Name, string Quiesce = "try", IReadOnlyList<string>? With = null) : DiskRequest;
+
+public sealed record DeleteSnapshotRequest(string Snapshot, bool Pull = false, long BytesPerSecond = 0) : DiskRequest;
+
+/// <summary>Reverts a disk that is not in use. Later writes and newer snapshots are lost.</summary>
+public sealed record RevertDiskRequest(string Snapshot) : DiskRequest;
+
+/// <param name="BytesPerSecond">The bandwidth limit while a guest runs; 0 for none.</param>
+public sealed record CompactDiskRequest(long BytesPerSecond = 0) : DiskRequest;
+
+/// <param name="To">The name of another domain of the host that receives the request.</param>
+/// <param name="BytesPerSecond">The bandwidth limit while a guest runs; 0 for none.</param>
+public sealed record MoveDiskRequest(string To, long BytesPerSecond = 0) : DiskRequest;
+
+public sealed record ProtectDiskRequest(bool On) : DiskRequest;
+
+public sealed record DeleteDiskRequest(bool Wipe = false, bool Discard = false) : DiskRequest;
+
+/// <summary>Closes the domain, and moves its disks and templates to other domains.</summary>
+/// <param name="To">The names of the destination domains; by default all others of the host that receives the request.</param>
+/// <param name="BytesPerSecond">The bandwidth limit for running guests; 0 for none.</param>
+public sealed record DrainDomainRequest(IReadOnlyList<string>? To = null, long BytesPerSecond = 0) : DiskRequest;
+
+/// <summary>Moves all data off a LUN, including that of running guests.</summary>
+/// <param name="Device">The LUN's path on the SPM's host, or its PV UUID.</param>
+public sealed record DrainLunRequest(string Device) : DiskRequest;
+
+/// <summary>Details of a task with several steps.</summary>
+/// <param name="Notes">Remarks and warnings, oldest first.</param>
+/// <param name="Waits">What the task is waiting for.</param>
+/// <param name="Moves">For a domain's drain: the disks that it has handled.</param>
+/// <param name="Left">For a domain's drain that has tried every disk: the number of volumes that remain.</param>
+/// <param name="Lun">The result of a LUN's drain.</param>
+/// <param name="BeforeBytes">For a compaction: the space that the disk occupied before.</param>
+public sealed record DiskTaskDetails(
+    IReadOnlyList<string> Notes, string? Waits = null, IReadOnlyList<DrainedDisk>? Moves = null, int? Left = null,
+    DrainDeviceReply? Lun = null, long? BeforeBytes = null);
+
+/// <param name="Error">Why the disk has not moved; null if it has.</param>
+public sealed record DrainedDisk(string Volume, string? Alias, string To, string? Error);

@@ -1,0 +1,31 @@
+using System.CommandLine.Parsing;
+using OvirtSpm.SpmNode.Manual;
+using OvirtSpm.SpmNode.Settings;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Finds the command that a user meant: another word for it, the same word in another group, or a typo.</summary>
+static class CommandSuggestion
+{
+    static readonly string[] sameMeaning =
+    [
+        "delete remove forget rm del destroy drop", "list ls", "info show get inspect describe status", "create add new make take",
+        "resize grow extend expand enlarge", "clone copy cp duplicate", "revert restore rollback recover", "move migrate mv",
+        "compact shrink sparsify trim", "protect lock", "unprotect unlock", "snapshot snap", "guest vm vms", "domain pool storage",
+        "events log logs", "cancel abort stop", "import upload", "export download", "verify check",
+    ];
+
+    /// <returns>A question to append to the error, or nothing.</returns>
+    public static string For(string typed, CommandResult group)
+    {
+        var word = typed.Trim().ToLowerInvariant();
+        var here = group.Command.Subcommands.Where(one => !one.Hidden).Select(one => one.Name).ToList();
+        string[] words = [word, .. sameMeaning.Select(line => line.Split(' ')).FirstOrDefault(line => line.Contains(word)) ?? []];
+        string? Elsewhere(string name) => string.Join("' or '", Verb.All(SpmCommand.Create()).Where(verb => verb.Command.Name == name)
+            .Select(verb => verb.Name).Take(2)) is { Length: > 0 } names ? names : null;
+
+        var meant = words.FirstOrDefault(here.Contains) ?? Elsewhere(word) ?? NearWord.Find(word, here)
+            ?? (words is [_, var usual, ..] ? Elsewhere(usual) : null);
+        return meant is null ? "" : $" Did you mean '{meant}'?";
+    }
+}

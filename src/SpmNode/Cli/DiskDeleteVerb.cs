@@ -1,0 +1,62 @@
+using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary><c>spm disk delete</c> and <c>spm template delete</c>: they show what would be lost, and prompt.</summary>
+static class DiskDeleteVerb
+{
+    public static Command Create(bool isTemplate = false)
+    {
+        var noun = isTemplate ? "template" : "disk";
+        var reference = new Argument<string>(noun) { Description = $"name or UUID, as shown by 'spm {noun} list'" };
+        var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
+        var (wipe, discard) = (VolumeVerbs.wipe, VolumeVerbs.discard);
+        var what = isTemplate ? "Delete a template that no disk depends on." : "Delete a disk and its snapshots.";
+        return DiskCall.Define(new("delete", $"{what} Prompts for confirmation.") { reference, yes, wipe, discard }, async (parsed, call) =>
+        {
+            await call.CheckPrefixAsync(parsed.GetValue(reference)!);
+            var disk = await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(reference)!));
+            if (isTemplate && (await call.AskAsync(new GetVolumeRequest(disk.Volume))).Role != "template")
+            {
+                throw Refusal.Conflict($"'{disk.Name}' is not a template. 'spm disk delete' deletes a disk.");
+            }
+            Confirm(disk, parsed.GetValue(yes));
+            // The UUID keeps the request from deleting more than was shown, or another disk that has taken the name.
+            var request = new DeleteDiskRequest(parsed.GetValue(wipe), parsed.GetValue(discard)) { Disk = disk.Volume };
+            var deleted = (await call.RunAsync("deleting", request)).Deleted!;
+            call.Print(deleted, $"deleted {noun} '{disk.Name}', {SizeText.Format(deleted.FreedBytes)} freed");
+            var left = disk.Snapshots is [] ? [] : (await call.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume);
+            disk.Snapshots.IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
+                .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard")).ToList().ForEach(DiskOutput.Note);
+        }).In(DomainScope.Of(reference));
+    }
+
+    static void Confirm(DiskInfoReply disk, bool isConfirmed)
+    {
+        if (disk.Protected)
+        {
+            throw DiskProtection.Refuse(disk.Name, disk.Volume, "cannot be deleted");
+        }
+        if (disk.Guests is [var running, ..])
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' is in use by guest '{running}'. Stop that guest, or detach the disk from it.");
+        }
+        var snapshots = disk.Snapshots is [] ? "" : $" and its snapshots {string.Join(", ", disk.Snapshots.Select(it => $"'{it.Name}'"))}";
+        DiskOutput.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
+        foreach (var (guest, host) in disk.DefinedIn ?? [])
+        {
+            DiskOutput.Note($"guest '{guest}' on {host} is defined with this disk, and will not start without it");
+        }
+        if (disk.UncheckedHosts is not [])
+        {
+            DiskOutput.Note(disk.UncheckedHosts is { } hosts ? $"the guests of {string.Join(", ", hosts)} could not be checked"
+                : "without a node, no guests were checked");
+        }
+        if (!isConfirmed && !Output.Confirm())
+        {
+            throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
+        }
+    }
+}

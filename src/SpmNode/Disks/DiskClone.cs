@@ -1,0 +1,62 @@
+namespace OvirtSpm.SpmNode.Disks;
+
+/// <summary>Copies a disk or one of its snapshots. A guest writes to a temporary snapshot meanwhile.</summary>
+sealed class DiskClone(DiskRunner runner)
+{
+    const string Snapshot = "spm-clone";
+
+    public async Task<VolumeReply> RunAsync(CloneDiskRequest asked)
+    {
+        var pool = runner.Pool;
+        var disk = await new DiskCatalog(pool).SummaryAsync(asked.Disk);
+        var request = await new DiskSteps(pool).NewDiskAsync(asked.Name, asked.Request ?? DiskSteps.NewId());
+        Task<VolumeReply> CopyAsync(VolumeReply source) =>
+            pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, runner.Progress, runner.Stop);
+        VolumeReply? Find(string name) => disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == name || one.Volume == name);
+
+        if (asked.Snapshot?.Trim() is { } wanted)
+        {
+            return await CopyAsync(Find(wanted)
+                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. 'spm snapshot list' shows its snapshots."));
+        }
+        var top = disk.Top;
+        if (Find(Snapshot) is not null)
+        {
+            // An interrupted clone has left it, so its content is outdated.
+            var merged = await MergeAsync(top.Volume);
+            top = disk.Snapshots[0] == Find(Snapshot) ? merged : top;
+        }
+        if (pool is not NodeClient node || LocalDomain.Is((await node.StatusAsync()).Kind)
+            || (await node.AskAsync(new ListSnapshotsRequest(top.Volume))).Host is null)
+        {
+            return await CopyAsync(top);
+        }
+        var quiet = new DiskRunner(pool, new DiskProgress(), runner.Stop);
+        var above = (await quiet.RunAsync(new SnapshotDiskRequest(Snapshot) { Disk = top.Volume })).Result?.Volume ?? disk.Name;
+        try
+        {
+            return await CopyAsync(top);
+        }
+        finally
+        {
+            await TryMergeAsync(above, top.Alias ?? above);
+        }
+    }
+
+    /// <remarks>The merge also runs after a cancellation.</remarks>
+    async Task<VolumeReply> MergeAsync(string top) => Cli.RunningGuest.ResultOf(
+        await new DiskRunner(runner.Pool, new(), CancellationToken.None).RunAsync(new DeleteSnapshotRequest(Snapshot) { Disk = top }));
+
+    async Task TryMergeAsync(string top, string name)
+    {
+        try
+        {
+            await MergeAsync(top);
+        }
+        catch (Exception failed) when (failed is Refusal or WorkCancelledException)
+        {
+            runner.Progress.Note(
+                $"warning: a temporary snapshot remains: {failed.Message} Delete it with 'spm snapshot delete {name} {Snapshot}'.");
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.SpmNode.Cli;
+
+namespace OvirtSpm.SpmNode.Disks;
+
+/// <summary>Takes a snapshot and pulls it into the new top volume, which receives only the clusters in use.</summary>
+sealed class DiskCompaction(DiskRunner runner)
+{
+    const string Snapshot = SnapshotLabel.Compaction;
+
+    public async Task<VolumeReply> RunAsync(CompactDiskRequest asked)
+    {
+        var node = (NodeClient)runner.Pool;
+        var top = await node.AskAsync(new GetVolumeRequest(asked.Disk));
+        if (top.Format != "cow")
+        {
+            throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
+        }
+        var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
+        await (chain.Host is null ? EarlierSpm.RefuseAsync(node, "compacts only the disks of running guests") : Task.CompletedTask);
+        // An interrupted run has taken its snapshot already.
+        var left = chain.Snapshots.FirstOrDefault(one => one.Name == Snapshot);
+        runner.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
+        runner.Progress.Step = (0, 0);
+        var above = left is not null ? top
+            : RunningGuest.ResultOf(await runner.RunAsync(new SnapshotDiskRequest(Snapshot, "off") { Disk = top.Volume }));
+        runner.Progress.Step = (0, 1);
+        try
+        {
+            var live = new GuestWork.Merge(Snapshot, Pull: true, asked.BytesPerSecond);
+            return RunningGuest.ResultOf(await runner.RunAsync(asked with { Disk = above.Volume, Request = null },
+                step => new DiskSteps(node).ChooseAsync(step, live, () => new VolumeChange.Pull(Snapshot))));
+        }
+        catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
+        {
+            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {above.Volume}', or release the "
+                + $"partial copy with 'spm snapshot delete {above.Volume} {Snapshot}'.";
+            throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
+        }
+    }
+}

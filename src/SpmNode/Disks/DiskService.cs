@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Domains;
+
+namespace OvirtSpm.SpmNode.Disks;
+
+/// <summary>Serves <c>/v1/disks</c> as a client of its own node, so each step is authorized, audited and forwarded as usual.</summary>
+/// <remarks>A task with several steps is kept only in memory. If the node stops, repeating the request completes the work.</remarks>
+/// <param name="self">The address of this node's API.</param>
+sealed class DiskService(INodeService node, string self) : IDiskService
+{
+    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+
+    readonly TaskBoard board = new();
+    readonly ConcurrentDictionary<string, DiskProgress> details = [];
+
+    public IReadOnlyList<TaskReply> Tasks => [.. board.List().Select(WithDetails)];
+
+    int HostId => node.Status().HostId;
+
+    public Task<IReadOnlyList<DiskInfoReply>> ListAsync(Caller caller) => ForAsync(caller, own => new DiskCatalog(own).ListAsync());
+
+    public Task<DiskInfoReply> GetAsync(Caller caller, string disk) => ForAsync(caller, own => new DiskCatalog(own).GetAsync(disk));
+
+    public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
+        DefinedGuests.Using(await new DiskCatalog(node).SummaryAsync(disk))
+            .ConvertAll(name => new DefinedGuestReply(name, node.Status().Name));
+
+    public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async own =>
+    {
+        if (request.Request is { } id && !RequestId.TryParse(id, out _))
+        {
+            throw Refusal.Invalid($"'{id}' is not a request id such as {DiskSteps.NewId()}. Correct it, or omit it.");
+        }
+        var task = await (DiskRunner.SequenceOf(request) is { } kind
+            ? BeginAsync(caller, own, kind, request) : new DiskSteps(own).BeginAsync(request));
+        try
+        {
+            return waits ? await new DiskRunner(own, new DiskProgress(), CancellationToken.None).FollowAsync(task) : task;
+        }
+        catch (OperationCanceledException cancelled)
+        {
+            throw Refusal.Conflict(cancelled.Message);
+        }
+    });
+
+    public async Task<TaskReply> TaskAsync(Caller caller, string task, TimeSpan wait)
+    {
+        wait = wait < LongestWait ? wait : LongestWait;
+        if (DiskRoutes.HostOf(task) != HostId)
+        {
+            return await ForAsync(caller, async own => await (await AtAsync(own, task)).TaskAsync(task, wait));
+        }
+        await Task.WhenAny(board.EndOf(task), Task.Delay(wait));
+        return WithDetails(board.Find(task) ?? throw Unknown(task));
+    }
+
+    public async Task<TaskReply> CancelAsync(Caller caller, string task) => DiskRoutes.HostOf(task) == HostId
+        ? WithDetails(board.Cancel(task) ?? throw Unknown(task))
+        : await ForAsync(caller, async own => await (await AtAsync(own, task)).CancelTaskAsync(task));
+
+    static Task<NodeClient> AtAsync(NodeClient own, string task) =>
+        DiskRoutes.HostOf(task) is { } host ? own.OnAsync($"{host}") : RunningGuest.AtAsync(own, task);
+
+    static Refusal Unknown(string task) =>
+        Refusal.NotFound($"task {task} was not found. A restart of its node interrupts it; repeat the command to complete it.");
+
+    /// <summary>Starts a task with several steps, unless a host is already doing the same work.</summary>
+    async Task<TaskReply> BeginAsync(Caller caller, NodeClient own, string kind, DiskRequest request)
+    {
+        if (request is CloneDiskRequest or CompactDiskRequest)
+        {
+            await new DiskCatalog(own).FindAsync(request.Disk);
+        }
+        var (subject, goal) = request switch
+        {
+            CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
+            MoveDiskRequest asked => (asked.Disk, asked.To),
+            DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
+            DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
+            _ => (request.Disk, ""),
+        };
+        var digest = $"{DiskSteps.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
+        var others = await PoolHosts.TasksAsync(own, host => host.DiskTasksAsync());
+        if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
+        {
+            return same;
+        }
+        foreach (var expired in details.Keys.Where(task => board.Find(task) is null))
+        {
+            details.TryRemove(expired, out _);
+        }
+        var id = DiskRoutes.TaskOf(HostId, digest);
+        return WithDetails(board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop)));
+    }
+
+    async Task<object> WorkAsync(Caller caller, DiskRequest request, string id, IProgress<double> bar, CancellationToken stop)
+    {
+        var progress = details[id] = new DiskProgress(bar);
+        TokenClient.ActFor(caller, waitsForFailover: true);
+        DomainRoute.Current = DomainRoute.Of(HostDomains.Read());
+        await using var own = TokenClient.OfUser(self);
+        try
+        {
+            return (await new DiskRunner(own, progress, stop).RunAsync(request)).Result ?? new object();
+        }
+        catch (WorkCancelledException step)
+        {
+            // A user may have cancelled the current step instead of the whole task.
+            progress.Note(step.Message);
+            board.Cancel(id);
+            throw;
+        }
+        catch (Refusal failed)
+        {
+            // The client may be gone by now.
+            node.History.Note(Node.Hosting.NodeEvents.Of(board.Find(id)! with { State = "failed", Error = failed.Message }));
+            throw;
+        }
+    }
+
+    TaskReply WithDetails(TaskReply task) => task with { Details = details.GetValueOrDefault(task.Task)?.Details ?? new([]) };
+
+    async Task<T> ForAsync<T>(Caller caller, Func<NodeClient, Task<T>> act)
+    {
+        TokenClient.ActFor(caller);
+        await using var own = TokenClient.OfUser(self);
+        return await act(own);
+    }
+}

@@ -1,0 +1,126 @@
+using System.Security.Cryptography;
+using System.Text;
+using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.VolumeOps.Live;
+
+namespace OvirtSpm.SpmNode.Disks;
+
+/// <summary>Starts the disk operations that are a single request, either to the node of the disk's guest or to the SPM.</summary>
+/// <remarks>The result is that node's own task, so it survives whatever that task survives.</remarks>
+sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
+{
+    readonly DiskCatalog catalog = new(pool);
+
+    public static string NewId() => new RequestIds(0, Guid.NewGuid()).Next();
+
+    /// <summary>A repeated request gets the same UUID, and so creates one volume or starts one guest task.</summary>
+    public static Guid UuidOf(string request)
+    {
+        var bytes = SHA256.HashData(Encoding.UTF8.GetBytes(request));
+        (bytes[6], bytes[8]) = ((byte)(bytes[6] & 0x0F | 0x40), (byte)(bytes[8] & 0x3F | 0x80));
+        return new Guid(bytes.AsSpan(0, 16), bigEndian: true);
+    }
+
+    public Task<TaskReply> BeginAsync(DiskRequest request) => (request with { Request = request.Request ?? NewId() }) switch
+    {
+        CreateDiskRequest asked => CreateAsync(asked),
+        ResizeDiskRequest asked => ResizeAsync(asked),
+        SnapshotDiskRequest asked => SnapshotAsync(asked with { Name = SnapshotList.Checked(asked.Name, "snapshot") }),
+        DeleteSnapshotRequest asked => ChooseAsync(asked, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
+            () => asked.Pull ? throw MergeVerbs.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot)),
+        RevertDiskRequest asked => AskSpmAsync(new VolumeChange.Revert(asked.Snapshot) { Volume = asked.Disk, Request = asked.Request }),
+        ProtectDiskRequest asked => ProtectAsync(asked),
+        DeleteDiskRequest asked => DeleteAsync(asked),
+        _ => throw new InvalidOperationException("the operation has several steps"),
+    };
+
+    /// <summary>The request for a new thin disk, after checking its name.</summary>
+    public async Task<CreateVolumeRequest> NewDiskAsync(string? name, string id) =>
+        new($"{UuidOf(id)}", null, 0, "cow", await catalog.CheckNameAsync(name, $"{UuidOf(id)}"), Request: id, Unique: true);
+
+    /// <summary>Sends the work to the node of the guest that writes to the disk or, if there is none, the change to the SPM.</summary>
+    public async Task<TaskReply> ChooseAsync(DiskRequest asked, GuestWork live, Func<VolumeChange> stopped)
+    {
+        string? advice = null;
+        await using var running = await RunningGuest.TryBeginAsync(
+            (pool as NodeClient)?.Address, live with { Id = UuidOf(asked.Request!), Disks = live.Disks ?? [asked.Disk] },
+            advise: text => advice = text);
+        try
+        {
+            // The SPM is about to refuse a disk that is active without a watched guest, so wait for that.
+            return running?.Reply ?? await AskSpmAsync(stopped() with { Volume = asked.Disk, Request = asked.Request }, advice is not null);
+        }
+        catch (Refusal active) when (active.Code == RefusalCode.Conflict && advice is not null)
+        {
+            throw new Refusal(active.Code, $"{active.Message} {advice}") { Reason = active.Reason, Host = active.Host };
+        }
+    }
+
+    static TaskReply Done(string? id, string kind, object result) => new(
+        id!, kind, (result as VolumeReply)?.Volume ?? ((DeleteVolumeReply)result).Volume, "done", Progress: 1, CanCancel: false,
+        Result: result as VolumeReply, Deleted: result as DeleteVolumeReply);
+
+    async Task<TaskReply> AskSpmAsync(ITaskRequest request, bool waits = false) => pool is NodeClient node && request.IsLong && !waits
+        ? await node.BeginAsync(request) : Done(request.Request, request.Kind, await request.AskAsync(pool, progress));
+
+    async Task<bool> IsLocalAsync() => LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
+
+    async Task<TaskReply> CreateAsync(CreateDiskRequest asked)
+    {
+        var request = await NewDiskAsync(asked.Name, asked.Request!);
+        // Any other parent would become read-only. On local storage, a name may stand for several versions of a template.
+        if (asked.Template is { } name && !await IsLocalAsync() && (await catalog.FindAsync(name)).Role != "template")
+        {
+            throw Refusal.Conflict($"'{name}' is not a template. To copy that disk, run 'spm disk clone {name} {request.Alias}'.");
+        }
+        return await AskSpmAsync(request with
+        {
+            VirtualSizeBytes = asked.SizeBytes, Format = asked.Format is null or "qcow2" ? "cow" : asked.Format, Parent = asked.Template,
+        });
+    }
+
+    Task<TaskReply> SnapshotAsync(SnapshotDiskRequest asked) => asked.Quiesce is "off" or "try" or "must"
+        ? ChooseAsync(asked, new GuestWork.Snapshot(asked.Name, asked.Quiesce) { Disks = [asked.Disk, .. asked.With ?? []] },
+            () => new VolumeChange.CreateSnapshot(asked.Name, asked.With))
+        : throw Refusal.Invalid($"'quiesce' is '{asked.Quiesce}', but must be off, try or must.");
+
+    async Task<TaskReply> ResizeAsync(ResizeDiskRequest asked)
+    {
+        var top = await catalog.FindAsync(asked.Disk);
+        if (asked.SizeBytes < top.VirtualSizeBytes && top.Format != "tree")
+        {
+            throw Refusal.Invalid($"disk '{asked.Disk}' has {SizeText.Format(top.VirtualSizeBytes)}, and cannot shrink to "
+                + $"{SizeText.Format(asked.SizeBytes)}. Specify a larger size.");
+        }
+        if (top.Format != "raw" || await IsLocalAsync())
+        {
+            return await ChooseAsync(
+                asked with { Disk = top.Volume }, new GuestWork.Resize(asked.SizeBytes), () => new VolumeChange.Resize(asked.SizeBytes));
+        }
+        if (DiskSummary.HostsOf(top) is [var host, ..])
+        {
+            throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest, or make "
+                + $"the disk thin with 'spm disk snapshot {asked.Disk}'.");
+        }
+        await pool.AskAsync(new ExtendVolumeRequest(asked.SizeBytes, null, null, null, asked.Request) { Volume = top.Volume });
+        return Done(asked.Request, "resize", await pool.AskAsync(new GetVolumeRequest(top.Volume)));
+    }
+
+    async Task<TaskReply> ProtectAsync(ProtectDiskRequest asked)
+    {
+        // A protected volume may have become the parent of another since.
+        var top = await (asked.On ? catalog.FindAsync(asked.Disk) : pool.AskAsync(new GetVolumeRequest(asked.Disk)));
+        if (pool is NodeClient node)
+        {
+            // The SPM checks this too, but an older one would only report that it cannot read the request.
+            Releases.RequireProtection(
+                (await node.HostsAsync()).Where(host => asked.On || host.Role == "spm"), "the protection was not changed");
+        }
+        return await AskSpmAsync(new VolumeChange.Protect(asked.On) { Volume = top.Volume, Request = asked.Request });
+    }
+
+    async Task<TaskReply> DeleteAsync(DeleteDiskRequest asked) =>
+        await catalog.FindAsync(asked.Disk) is var top && top.Role == "template" && !asked.Wipe && await IsLocalAsync()
+            ? Done(asked.Request, "delete", await pool.AskAsync(new ForgetTemplateRequest(top.Volume)))
+            : await AskSpmAsync(new DeleteVolumeRequest(top.Volume, asked.Request, asked.Wipe, asked.Discard, WithSnapshots: true));
+}

@@ -1,0 +1,38 @@
+namespace OvirtSpm.SpmNode.Disks;
+
+/// <summary>Queries several hosts of a domain at once, through one node.</summary>
+static class PoolHosts
+{
+    static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(5);
+
+    public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Url.Length: > 0 };
+
+    /// <param name="hosts">Names or host ids.</param>
+    public static async Task<List<T>> CollectAsync<T>(
+        NodeClient node, IEnumerable<string> hosts, Func<NodeClient, Task<IReadOnlyList<T>>> ask, Action<string, Refusal>? onFailure = null)
+    {
+        List<T> items = [];
+        foreach (var (host, answer) in hosts.Distinct().Select(host => (host, AskAsync(host))).ToList())
+        {
+            try
+            {
+                items.AddRange(await answer);
+            }
+            catch (Refusal failed)
+            {
+                onFailure?.Invoke(host, failed);
+            }
+        }
+        return items;
+
+        async Task<IReadOnlyList<T>> AskAsync(string host)
+        {
+            await using var there = TokenClient.OfUser(node.Address, HostTimeout);
+            return await ask(await there.OnAsync(host is "0" ? null : host));
+        }
+    }
+
+    /// <summary>The tasks of every host that responds and knows the route.</summary>
+    public static async Task<List<TaskReply>> TasksAsync(NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask) =>
+        await CollectAsync(node, (await node.HostsAsync()).Where(MayAnswer).Select(host => $"{host.HostId}"), ask);
+}

@@ -1,0 +1,36 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
+using OvirtSpm.SpmNode.Cli;
+
+namespace OvirtSpm.SpmNode.Manual;
+
+/// <summary>Adds examples to the standard help, and lists the top-level commands by purpose.</summary>
+/// <param name="sections">Each heading, by the name of the first command below it.</param>
+sealed class GroupedHelp(SynchronousCommandLineAction standard, IReadOnlyDictionary<string, string> sections) : SynchronousCommandLineAction
+{
+    public override bool ClearsParseErrors => true;
+
+    public override int Invoke(ParseResult parseResult)
+    {
+        var (command, output) = (parseResult.CommandResult.Command, parseResult.InvocationConfiguration.Output);
+        if (command is not RootCommand)
+        {
+            standard.Invoke(parseResult);
+            var examples = Examples.Of(UsageErrors.NameOf(parseResult.CommandResult), isGroup: command.Subcommands.Count > 0).ToList();
+            output.Write(examples is [] ? "" : $"Examples:\n  {string.Join("\n  ", examples)}\n\n");
+            return 0;
+        }
+        var listed = command.Subcommands.Where(part => !part.Hidden).ToList();
+        using var plain = new StringWriter();
+        parseResult.InvocationConfiguration.Output = plain;
+        standard.Invoke(parseResult);
+        output.Write($"{plain}".Split("\nCommands:")[0]);
+        foreach (var part in listed)
+        {
+            output.Write(sections.TryGetValue(part.Name, out var heading) ? $"\n{heading}:\n" : "");
+            output.WriteLine($"  {part.Name,-8}  {part.Description?.Split(". ")[0].TrimEnd('.')}");
+        }
+        output.WriteLine();
+        return 0;
+    }
+}
