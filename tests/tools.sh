@@ -159,13 +159,14 @@ unpack_nfs() {
     [[ -x $temporary/usr/sbin/rpc.nfsd ]] && mv -T "$temporary" "$target"
 }
 
-# promtool, which tests the rules for alerts. Its package starts a server, so it is only unpacked.
+# promtool and prometheus, which test the alerts and the dashboard. Their package starts a server, so it is only unpacked.
 unpack_promtool() {
     local target=$tools/promtool temporary=$tools/promtool.$$
-    [[ -x $target/promtool ]] && return 0
-    rm -rf "$tools"/promtool.[0-9]*
+    [[ -x $target/prometheus ]] && return 0
+    rm -rf "$target" "$tools"/promtool.[0-9]*
     mkdir -p "$temporary" || return 1
-    (cd "$temporary" && download prometheus && dpkg --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin/promtool && rm -f ./*.deb) || return 1
+    (cd "$temporary" && download prometheus && dpkg --fsys-tarfile prometheus_*.deb |
+        tar -x --strip-components=3 ./usr/bin/promtool ./usr/bin/prometheus && rm -f ./*.deb) || return 1
     [[ -x $temporary/promtool ]] && mv -T "$temporary" "$target"
 }
 

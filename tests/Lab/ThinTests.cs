@@ -41,6 +41,8 @@ public class ThinTests(SharedThin shared, ITestOutputHelper output)
             Assert.Contains(volumes, line => line.StartsWith("same", StringComparison.Ordinal) && line.Contains(" thin 12.00m ") && line.Contains($"SPM_VOLUME_{volume}"));
         }
         Assert.DoesNotContain(volumes, line => line.Contains("SPM_UNFINISHED"));
+        await node.DoAsync("POST", $"/v1/disks/{made[0]}/protection");
+        Assert.Contains("PROTECTED", (await node.AskAsync("DELETE", $"/v1/volumes/{made[0]}")).Body);
 
         // The pool is full while the node stands still: a writer waits, and goes on when the node does.
         const string Pool = "/dev/mapper/fast-spm--pool-tpool";

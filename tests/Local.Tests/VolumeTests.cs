@@ -35,6 +35,26 @@ public class VolumeTests(BtrfsDisk disk)
     }
 
     [Fact]
+    public async Task A_protected_disk_or_template_is_neither_deleted_nor_reset_and_its_copies_are_free()
+    {
+        await using var pool = await disk.OwnAsync();
+        await pool.Pool.AskAsync(new AddTemplateRequest($"{Guid.NewGuid()}", "test:a", "raw", "deb"));
+        await pool.Pool.AskAsync(new VolumeChange.Protect { Volume = "deb" });
+        Assert.Null((await pool.CreateAsync("one", parent: "deb")).Protected);
+        await pool.Pool.AskAsync(new VolumeChange.Protect { Volume = "one" });
+        await pool.Pool.AskAsync(new VolumeChange.Set("""{"DiskAlias":"two"}""") { Volume = "one" });
+        await pool.Pool.AskAsync(new VolumeChange.Rename("db") { Volume = "two" });
+
+        foreach (var request in (IPoolRequest[])
+            [new DeleteVolumeRequest("db"), new VolumeChange.Set(Resets: true) { Volume = "db" }, new ForgetTemplateRequest("deb")])
+        {
+            Assert.Contains("protected", (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool))).Message);
+        }
+        await pool.Pool.AskAsync(new VolumeChange.Protect(On: false) { Volume = "db" });
+        Assert.Equal("db", (await pool.Pool.AskAsync(new DeleteVolumeRequest("db"))).Alias);
+    }
+
+    [Fact]
     public async Task A_unique_alias_is_refused_to_a_second_volume_but_not_to_a_repeated_request()
     {
         await using var pool = await disk.OwnAsync();

@@ -43,9 +43,15 @@ public sealed partial class ReferenceTests
         written.AddRange(required.Select(option => $"{option} is required"));
         Same(
             "commands, options or arguments", "the table of that group",
-            SpmVerb.All.Where(verb => !verb.IsGroup).SelectMany(Lines), written,
+            SpmVerb.All.Where(verb => !verb.IsGroup && verb.Original is null).SelectMany(Lines), written,
             line => $"{line}{(Help(line) is { } help ? $"   (--help: {help})" : "")}");
     }
+
+    [Fact]
+    public void Every_synonym_is_on_the_page_with_its_original() => Same(
+        "synonyms", "the table of synonyms",
+        SpmVerb.All.Where(verb => verb.Original is not null).Select(verb => $"{verb.Name}: {verb.Original}"),
+        ReferencePage.Rows("synonym").SelectMany(row => row.Code("synonym").Select(name => $"{name}: {row.Code("of").Single()}")));
 
     [Fact]
     public void Options_described_once_for_all_commands_are_those_that_stand_in_a_row_with_others()
@@ -211,6 +217,8 @@ public sealed partial class ReferenceTests
         {
             using var request = new HttpRequestMessage(new HttpMethod(route.Method), PathParameter().Replace(route.Path, AnyId));
             request.Content = route.Method is "POST" or "PUT" or "PATCH" ? new StringContent(body, Encoding.UTF8, "application/json") : null;
+            // A scripted guest's task never ends.
+            request.Headers.Add("Prefer", "respond-async");
             using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
             // What the page follows never ends.
             answer = (response.StatusCode, response.Content.Headers.ContentType?.MediaType == "text/event-stream" ? "" : await response.Content.ReadAsStringAsync());

@@ -8,7 +8,9 @@ static class DefinedGuests
     /// <remarks>This reads libvirt's files, which also works while its daemon is stopped.</remarks>
     public static List<string> Using(DiskSummary disk)
     {
-        string[] uuids = [disk.Top.Image, disk.Top.Volume, .. disk.Snapshots.Select(snapshot => snapshot.Volume)];
+        // The content that a restore has replaced shares its image with the disk.
+        var own = disk.Top.Snapshot == true ? disk.Top.Volume : disk.Top.Image;
+        string[] uuids = [own, disk.Top.Volume, .. disk.Snapshots.Select(snapshot => snapshot.Volume)];
         try
         {
             // Device-mapper doubles the dashes of a UUID.

@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.CommandLine.Parsing;
 using OvirtSpm.SpmNode.Manual;
 using OvirtSpm.SpmNode.Settings;
@@ -15,13 +16,17 @@ static class CommandSuggestion
         "events log logs", "cancel abort stop", "import upload", "export download", "verify check",
     ];
 
+    /// <summary>The whole command tree. A command line that starts with a group was parsed with only that one.</summary>
+    static Command Root(CommandResult result) => result.Parent is CommandResult above ? Root(above)
+        : result.Command.Subcommands.Count > 1 ? result.Command : SpmCommand.Create();
+
     /// <returns>A question to append to the error, or nothing.</returns>
     public static string For(string typed, CommandResult group)
     {
         var word = typed.Trim().ToLowerInvariant();
         var here = group.Command.Subcommands.Where(one => !one.Hidden).Select(one => one.Name).ToList();
         string[] words = [word, .. sameMeaning.Select(line => line.Split(' ')).FirstOrDefault(line => line.Contains(word)) ?? []];
-        string? Elsewhere(string name) => string.Join("' or '", Verb.All(SpmCommand.Create()).Where(verb => verb.Command.Name == name)
+        string? Elsewhere(string name) => string.Join("' or '", Verb.All(Root(group)).Where(verb => verb.Command.Name == name)
             .Select(verb => verb.Name).Take(2)) is { Length: > 0 } names ? names : null;
 
         var meant = words.FirstOrDefault(here.Contains) ?? Elsewhere(word) ?? NearWord.Find(word, here)

@@ -16,7 +16,9 @@ sealed class DiskClone(DiskRunner runner)
 
         if (asked.Snapshot?.Trim() is { } wanted)
         {
+            // The content that a restore has replaced is named like a snapshot, but is not in the chain.
             return await CopyAsync(Find(wanted)
+                ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
                 ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. 'spm snapshot list' shows its snapshots."));
         }
         var top = disk.Top;

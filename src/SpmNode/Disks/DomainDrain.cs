@@ -7,6 +7,8 @@ namespace OvirtSpm.SpmNode.Disks;
 /// <param name="node">The node of the domain to drain.</param>
 sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progress, CancellationToken stop)
 {
+    static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(30);
+
     readonly DomainNode source = route.All.First(domain => domain.Url == node.Address);
 
     static async Task<T> AskAsync<T>(DomainNode domain, IPoolRequest<T> request)
@@ -44,7 +46,7 @@ sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progre
 
     async Task<List<Placement>> TargetsAsync(List<DomainNode> candidates)
     {
-        var answers = await Placement.SurveyAsync([source, .. candidates]);
+        var answers = await Placement.SurveyAsync([source, .. candidates], SurveyTimeout);
         if (answers.FirstOrDefault(answer => answer.Value is null) is { Failure: { } why } silent)
         {
             throw new Refusal(why.Code, $"domain '{silent.Domain.Name}': {why.Message} Nothing was changed."

@@ -12,7 +12,7 @@ sealed record Placement(
     /// <summary>R46: the part of <see cref="RoomBytes"/> that disk moves must leave free for guests if no reserve is set.</summary>
     public long MarginBytes { get; init; }
 
-    public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains) =>
+    public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains, TimeSpan? timeout = null) =>
         DomainQuery.AskAsync(domains, async (domain, _) =>
         {
             await using var node = TokenClient.OfUser(domain.Url);
@@ -26,7 +26,7 @@ sealed record Placement(
             {
                 MarginBytes = found.Space.FreeBytes - found.Space.ReserveBytes - MaintenanceSpace.Of(found).MaintenanceBytes,
             };
-        });
+        }, timeout);
 
     /// <param name="preferred">The domains that have the new volume's parent or source.</param>
     public static async Task<DomainNode> ChooseAsync(IReadOnlyList<DomainNode> domains, IReadOnlyList<DomainNode> preferred)

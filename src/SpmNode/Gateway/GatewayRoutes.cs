@@ -9,6 +9,9 @@ namespace OvirtSpm.SpmNode.Gateway;
 /// <summary>The gateway's own routes, and the relay for all others. The node checks the caller's role for a relayed request.</summary>
 static class GatewayRoutes
 {
+    /// <summary>The routes that <c>/v1/pool</c> queries in every domain.</summary>
+    public static readonly string[] Merged = ["status", "domain", "disks", "volumes", "hosts", "guests", "events"];
+
     static readonly TimeSpan TokenCheckEvery = TimeSpan.FromSeconds(2);
 
     public static void Map(WebApplication app, NodeLinks nodes, HomeAccess access)
@@ -20,7 +23,7 @@ static class GatewayRoutes
         ApiDocument.Map(app);
         app.MapGet("/v1/authority", Role.None, () => access.Authority);
         app.MapGet("/v1/domains", Role.Viewer, () => nodes.Domains.All.Select((domain, index) => new DomainEntry(domain.Name, index == 0)));
-        foreach (var list in (string[])["status", "domain", "volumes", "hosts", "guests", "events"])
+        foreach (var list in Merged)
         {
             app.MapGet($"/v1/pool/{list}", Role.Viewer, async (HttpRequest http) => Results.Json(
                 (await AskAllAsync(http.HttpContext, $"/v1/{list}{http.QueryString}")).Select(answer => new

@@ -20,17 +20,11 @@ sealed class GroupedHelp(SynchronousCommandLineAction standard, IReadOnlyDiction
             output.Write(examples is [] ? "" : $"Examples:\n  {string.Join("\n  ", examples)}\n\n");
             return 0;
         }
-        var listed = command.Subcommands.Where(part => !part.Hidden).ToList();
         using var plain = new StringWriter();
         parseResult.InvocationConfiguration.Output = plain;
         standard.Invoke(parseResult);
-        output.Write($"{plain}".Split("\nCommands:")[0]);
-        foreach (var part in listed)
-        {
-            output.Write(sections.TryGetValue(part.Name, out var heading) ? $"\n{heading}:\n" : "");
-            output.WriteLine($"  {part.Name,-8}  {part.Description?.Split(". ")[0].TrimEnd('.')}");
-        }
-        output.WriteLine();
+        output.Write(sections.Aggregate($"{plain}".Replace("\n\nCommands:", "", StringComparison.Ordinal), (text, first) =>
+            text.Replace($"\n  {first.Key} ", $"\n\n{first.Value}:\n  {first.Key} ", StringComparison.Ordinal)));
         return 0;
     }
 }

@@ -38,18 +38,21 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     /// <summary>Uses a file domain, because a block domain has slots for only 1,947 volumes.</summary>
     async Task VolumesAsync(int most)
     {
+        const string Scrape = "scrape the metrics";
         var share = Directory.CreateDirectory(run.At("share")).FullName;
         await SpmAsync("domain", "create", "--kind", "file", "--domain", share, "--io-timeout", "2");
         using var node = await BenchDomain.LeadAsync(run, children, share, "f", stop);
         Task<VolumeReply> CreateAsync(string format, string? parent = null) =>
-            node.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, null, Parent: parent), stop);
+            node.CreateVolumeAsync(new($"{Guid.NewGuid()}", null, 1L << 30, format, $"disk-{Guid.NewGuid():N}", Parent: parent), stop);
         var there = 0;
+        await TimeAsync("no volumes", Scrape, node.Api.MetricsAsync);
         foreach (var count in new[] { 100, 1000, 5000 }.Where(count => count < most).Append(most))
         {
             var pool = $"{count} volumes";
             progress(pool);
             await Parallel.ForAsync(there, count, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (_, _) => await CreateAsync("raw"));
             there = count;
+            await TimeAsync(pool, Scrape, node.Api.MetricsAsync);
             await TimeAsync(pool, "spm volume list", () => SpmAsync("volume", "list", "--url", node.Api.Address));
             await TimeAsync(pool, "the same without a node", () => SpmAsync("volume", "list", "--domain", share));
             await TimeAsync(pool, "create, snapshot, delete both", async () =>

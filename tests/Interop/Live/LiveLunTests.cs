@@ -11,7 +11,17 @@ public sealed class LiveLunTests
     const long Gib = 1L << 30;
 
     [Fact]
-    public Task A_LUN_is_replaced_while_the_guest_writes() => ReplaceAsync((pool, lun) => pool.SpmAsync($"domain drain-device {lun}"));
+    public Task A_LUN_is_replaced_while_the_guest_writes() => ReplaceAsync(async (pool, lun) =>
+    {
+        // The command is killed at the first of the two disks' snapshots.
+        var started = new TaskCompletionSource<System.Diagnostics.Process>();
+        var killed = pool.Guest.Relay.At("transaction", isRun: true, async () => (await started.Task).Kill());
+        using var command = Cli.CliSpm.Start("domain", "drain-device", lun, "--url", pool.Nodes[0].Url);
+        started.SetResult(command);
+        await killed;
+        var task = (await pool.SpmAsync<TaskReply[]>("task list")).Single(one => one.Kind == "drain-device");
+        Assert.Equal("done", (await pool.UntilAsync(task)).State);
+    });
 
     [Fact(Explicit = true)]
     public Task A_LUN_is_replaced_although_either_node_is_killed_again_and_again() => ReplaceAsync(async (pool, lun) =>

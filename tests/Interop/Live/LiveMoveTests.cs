@@ -87,7 +87,9 @@ public sealed class LiveMoveTests
 
         await block.Guest.StartAsync(block.Host);
         await block.BackUpAsync(new GuestWork.Backup("c1"));
+        await block.SpmAsync("disk protect db");
         await block.SpmAsync($"volume move db --to-url {files.Host.Url}");
+        await files.RefusedAsync("volume delete db", "it is protected");
         await block.Guest.FillAsync();
         Assert.Empty(await block.Host.Client.AskAsync(new ListVolumesRequest()));
         await files.BackUpAsync(new GuestWork.Backup("c2", Since: "c1") { Guest = "vm" });

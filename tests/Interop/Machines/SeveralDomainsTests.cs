@@ -150,7 +150,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             spm volume template debian
             spm volume create web --parent debian
             spm snapshot create web --name first
-            spm volume create db --parent debian --domain small
+            spm disk create db --template debian --domain small
             {Remote} volume create copy --from db --domain fast
             spm domain set --domain main --state closed
             spm volume create db --size 1G
@@ -187,7 +187,17 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
         await a.DoAsync("spm volume create huge --size 7G --format raw --no-zero --domain big; spm volume activate huge");
         await a.RefusedAsync("spm domain drain big", "no room for huge", "Nothing was changed");
         await a.RefusedAsync("spm domain detach big", "has active volumes");
-        await b.DoAsync("spm domain drain main --to-domain big");
+        await b.DoAsync("""
+            spm disk protect web; spm disk protect debian --domain main
+            spm domain drain main --to-domain big &
+            until task=$(curl -s --unix-socket /run/spm/api.sock http://localhost/v1/disk-tasks | grep -oE 'disk-[0-9]+-[0-9a-f]+'); do
+                kill -0 $!; sleep 0.05
+            done
+            kill -9 $! || true
+            spm task wait $task
+            """);
+        await a.RefusedAsync("spm volume delete web", "it is protected");
+        await a.RefusedAsync("spm template delete debian --domain big --yes", "it is protected");
         Assert.Equal(["big debian", "big huge", "big web", "big web@first", "fast copy", "small db", "small debian"], await ListAsync());
 
         // Whichever host is the follower has to fetch the key through the other one's gateway.

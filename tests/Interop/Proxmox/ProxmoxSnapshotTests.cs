@@ -39,6 +39,10 @@ public sealed class ProxmoxSnapshotTests
         await AssertAgreesAsync(cluster, disk, round: 4, Larger);
 
         await host.CallAsync("volume_snapshot", disk, "larger");
+        await cluster.SpmAsync($"disk protect {AliasOf(disk)}");
+        await host.RefusedAsync("is protected", "volume_snapshot_rollback", disk, "round0");
+        await host.RefusedAsync("is protected", "vdisk_free", disk);
+        await cluster.SpmAsync($"disk unprotect {AliasOf(disk)}");
         for (var round = 0; round < 3; round++)
         {
             await host.CallAsync("volume_snapshot_rollback", disk, $"round{round}");

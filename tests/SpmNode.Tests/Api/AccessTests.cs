@@ -22,6 +22,20 @@ public sealed class AccessTests
     }
 
     [Theory]
+    [InlineData(Role.Admin, "Viewer ann token")]
+    [InlineData(Role.Viewer, "Admin root user")]
+    public async Task Acting_for_a_user_lowers_a_role_but_never_raises_it(object role, string user)
+    {
+        callers.Caller = new Caller((Role)role, "somebody");
+        await using var served = await ServedNode.StartAsync(new ScriptedNode(), new(callers));
+        using var http = new HttpClient { BaseAddress = new Uri(served.Url) };
+        await http.GetStringAsync("/v1/volumes");
+        http.DefaultRequestHeaders.Add(Access.OnBehalfHeader, user);
+        using var response = await http.DeleteAsync("/v1/volumes/db");
+        Assert.Equal(HttpStatusCode.Forbidden, response.StatusCode);
+    }
+
+    [Theory]
     [InlineData(Role.None, 200, 401, 401, 401, 401)]
     [InlineData(Role.Viewer, 200, 200, 403, 403, 403)]
     [InlineData(Role.Operator, 200, 200, 200, 403, 403)]

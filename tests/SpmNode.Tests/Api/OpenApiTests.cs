@@ -65,7 +65,8 @@ public sealed class OpenApiTests : IAsyncLifetime
         Assert.Empty(document.Validate(ValidationRuleSet.GetDefaultRuleSet()).Select(error => $"{error}"));
         Assert.Equal(OpenApiSpecVersion.OpenApi3_1, read.Diagnostic.SpecificationVersion);
         var operations = document.Paths.SelectMany(path => path.Value.Operations!.Values).ToList();
-        Assert.Equal((await ServedRoute.AllAsync()).Count(route => route.IsDescribed), operations.Select(operation => operation.OperationId).Distinct().Count());
+        Assert.Equal((await ServedRoute.AllAsync()).Count(route => route.IsDescribed) + GatewayDocument.Paths.Length,
+            operations.Select(operation => operation.OperationId).Distinct().Count());
         Assert.All(operations, operation => Assert.False(string.IsNullOrEmpty(operation.Summary)));
     }
 
@@ -77,7 +78,8 @@ public sealed class OpenApiTests : IAsyncLifetime
         var schemas = new DocumentSchemas(document);
         var wrong = new List<string>();
         // What ends a transfer comes last.
-        foreach (var operation in ApiOperation.All(document).OrderBy(operation => operation.Name is "postTransferFinish").ThenBy(operation => operation.Method == "DELETE"))
+        foreach (var operation in ApiOperation.All(document).ExceptBy(GatewayDocument.Paths.Select(path => $"GET {path}"), it => $"{it}")
+            .OrderBy(operation => operation.Name is "postTransferFinish").ThenBy(operation => operation.Method == "DELETE"))
         {
             if (operation.Body is { } body)
             {
@@ -121,6 +123,10 @@ public sealed class OpenApiTests : IAsyncLifetime
             var asked = (CreateVolumeRequest)ApiExamples.All[0];
             tasks.Begin(asked with { Request = operation.Name == "deleteTransfer" ? transfer : $"{ApiExamples.Of("task", operation.Path).Example}" });
             tasks.Work.TrySetResult(ScriptedNode.Volume);
+        }
+        if (operation.Path.StartsWith("/v1/disks", StringComparison.Ordinal) || operation.Name.Contains("Drains", StringComparison.Ordinal))
+        {
+            request.Headers.Add("Prefer", "respond-async");
         }
         if (operation.Body is { } body)
         {

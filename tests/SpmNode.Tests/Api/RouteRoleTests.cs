@@ -36,6 +36,26 @@ public sealed class RouteRoleTests
         Viewer GET /v1/volumes/{volume}/snapshots
         Viewer GET /v1/guest-tasks
         Viewer GET /v1/guest-tasks/{task}
+        Viewer GET /v1/disks
+        Viewer GET /v1/disks/{disk}
+        Viewer GET /v1/disks/{disk}/definitions
+        Viewer GET /v1/disk-tasks
+        Viewer GET /v1/disk-tasks/{task}
+        Operator DELETE /v1/disk-tasks/{task}
+        Operator POST /v1/disks
+        Operator POST /v1/disks/{disk}/clones
+        Operator POST /v1/disks/{disk}/resize
+        Operator POST /v1/disks/{disk}/snapshots
+        Operator POST /v1/disks/{disk}/revert
+        Operator POST /v1/disks/{disk}/compact
+        Operator POST /v1/disks/{disk}/protection
+        Operator DELETE /v1/disks/{disk}
+        Operator DELETE /v1/disks/{disk}/protection
+        Operator DELETE /v1/disks/{disk}/snapshots/{snapshot}
+        Operator DELETE /v1/leases/{name}
+        Admin POST /v1/disks/{disk}/move
+        Admin POST /v1/drains/domain
+        Admin POST /v1/drains/device
         Mover POST /v1/departures
         Mover GET /v1/transfers/{transfer}
         Mover GET /v1/transfers/{transfer}/volumes/{volume}/content

@@ -97,11 +97,12 @@ sealed class ScriptedNode : INodeService
     object Answer(IPoolRequest request) => request switch
     {
         ListVolumesRequest => Volumes(),
-        GetVolumeRequest asked => Found ?? throw Refusal.NotFound($"no volume '{asked.Volume}'."),
+        GetVolumeRequest asked => Found ?? Volumes().FirstOrDefault(one => one.Volume == asked.Volume && one != Volume)
+            ?? throw Refusal.NotFound($"no volume '{asked.Volume}'."),
         CreateVolumeRequest asked => Volume with { Volume = asked.Volume },
         RefreshVolumeRequest => Volume,
         ExtendVolumeRequest asked => Extend(asked),
-        VolumeChange asked => Volume with { Volume = asked.Volume, State = asked.ToString() },
+        VolumeChange asked => Volume with { Volume = asked.Volume, Description = asked.ToString() },
         DeleteVolumeRequest asked => new DeleteVolumeReply(asked.Volume, 1, 2),
         AddTemplateRequest asked => Volume with { Volume = asked.Template, Role = "template", State = "elsewhere", From = new(asked.Uri, asked.Format, Fetched: false) },
         FetchTemplateRequest => Volume with { Role = "template" },
@@ -126,6 +127,7 @@ sealed class ScriptedNode : INodeService
         CheckDomainRequest => new CheckReport(true, [new(true, "domain", "d")]),
         ListLeasesRequest => new[] { Lease("a") },
         CreateLeaseRequest asked => Lease(asked.Name),
+        DeleteLeaseRequest asked => Lease(asked.Name),
         ShowLeasesRequest => new HeldLeasesReply("d", [], "SDM", null, 1, 2, 3, 4),
         ListGrantsRequest => new AccessReply("p", [new(1, "a", "viewer", default, null, null, "p")]),
         AddGrantRequest asked => new GrantReply(1, asked.Name, asked.Role, default, asked.Ends, asked.By, "p"),

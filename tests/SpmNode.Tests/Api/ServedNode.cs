@@ -16,6 +16,7 @@ sealed class ServedNode : IAsyncDisposable
     {
         this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
+        (doors ??= new()).Disks = new Disks.DiskService(node, Url);
         app = ApiServer.Build(listener, node, settings: doors);
     }
 

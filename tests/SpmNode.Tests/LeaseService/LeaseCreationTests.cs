@@ -38,6 +38,17 @@ public class LeaseCreationTests
     }
 
     [Fact]
+    public async Task A_deleted_lease_does_not_return_with_a_new_index_and_its_area_is_reused()
+    {
+        var (_, creation) = await OpenAsync();
+        var first = await creation.CreateAsync("vm-1");
+        await creation.CreateAsync("vm-2");
+        await creation.DeleteAsync("vm-1");
+        Assert.Equal(["vm-2"], (await creation.RebuildAsync()).Names);
+        Assert.Equal(first.OffsetBytes, (await creation.CreateAsync("vm-3")).OffsetBytes);
+    }
+
+    [Fact]
     public async Task Nothing_is_written_when_the_term_is_over()
     {
         var holds = true;

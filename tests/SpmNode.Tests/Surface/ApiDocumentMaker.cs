@@ -51,6 +51,8 @@ static partial class ApiDocumentMaker
         var made = await provider.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1").GetOpenApiDocumentAsync();
         var document = JsonNode.Parse(await made.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1))!;
         ApiSchemas.Correct(document);
+        ApiStates.AddTo(document);
+        GatewayDocument.AddTo(document);
         return document.ToJsonString(new JsonSerializerOptions(WireJson.Options) { WriteIndented = true }) + "\n";
     }
 
@@ -99,7 +101,8 @@ static partial class ApiDocumentMaker
         }
     }
 
-    static bool IsTask(MethodInfo handler) => handler.ReturnType.IsAssignableTo(typeof(ITaskRequest));
+    static bool IsTask(MethodInfo handler) =>
+        handler.ReturnType.IsAssignableTo(typeof(ITaskRequest)) || handler.ReturnType.IsAssignableTo(typeof(DiskRequest));
 
     static Task DescribeAsync(OpenApiOperation operation, OpenApiOperationTransformerContext context, CancellationToken stop)
     {

@@ -19,6 +19,15 @@ static class ApiExamples
     public static readonly IReadOnlyList<object> All =
     [
         creation,
+        new CreateDiskRequest("vm1", 20L << 30),
+        new CloneDiskRequest("vm1-test"),
+        new ResizeDiskRequest(40L << 30),
+        new SnapshotDiskRequest("monday"),
+        new RevertDiskRequest("monday"),
+        new CompactDiskRequest(),
+        new MoveDiskRequest("nas"),
+        new DrainDomainRequest(["nas"]),
+        new DrainLunRequest("/dev/mapper/3600a0b80002f4d2f"),
         new RefreshVolumeRequest(20L << 30),
         new ExtendVolumeRequest(8L << 30, null, null, null),
         new VolumeChange.Resize(40L << 30),
@@ -73,6 +82,7 @@ static class ApiExamples
         "task" or "transfer" or "request" => (Value("request id"), Request),
         "name" => (null, path.Contains("guests", StringComparison.Ordinal) ? "vm1" : "prometheus"),
         "ranges" => (null, "0-65535,131072-196607"),
+        "snapshot" => (null, "monday"),
         "since" => (null, "2026-02-01T00:00:00Z"),
         "kind" => (null, EventKind.Led),
         "wait" => (null, 20),

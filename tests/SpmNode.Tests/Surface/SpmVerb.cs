@@ -15,6 +15,8 @@ sealed record SpmVerb(string Name, Command Command)
     /// <summary>A group such as <c>volume</c> does nothing by itself.</summary>
     public bool IsGroup => Command.Subcommands.Count > 0;
 
+    public string? Original => Synonyms.OriginalOf(Command);
+
     /// <summary>Without <c>--help</c>, which every command has.</summary>
     public IEnumerable<Option> Options => Command.Options.Where(option => option is not HelpOption && !option.Hidden);
 

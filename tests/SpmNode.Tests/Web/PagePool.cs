@@ -48,7 +48,7 @@ sealed class PagePool : IOtherHosts
 
     public double? Silent { get; set; }
 
-    public SpaceReply Space { get; set; } = new(35 * 1024 * GiB / 1024, 21 * GiB, 46 * GiB, 300, 105 * GiB, 2 * GiB, 85, "ample", 300 << 10, 72_000);
+    public SpaceReply Space { get; set; } = new(35 * 1024 * GiB / 1024, 21 * GiB, 46 * GiB, 300, 105 * GiB, 2 * GiB, 85, "ample", 3 << 10, 7_200_000);
 
     /// <summary>The SPM and the other hosts are asked at the same time.</summary>
     public int OthersAsked => Volatile.Read(ref othersAsked);
@@ -57,7 +57,8 @@ sealed class PagePool : IOtherHosts
     public void Refresh() => Node.Known =
     [
         .. Hosts.Select(host => new HostReply(
-            host.Id, host.Name, host.State, 1, $"http://192.0.2.{host.Id}:7400", host.Id == Leader ? "spm" : "hsm", host.Since, "device", "1.4.0", 0, host.Maintenance, "node", host.Id == 1 ? null : host.Reached, "only")),
+            host.Id, host.Name, host.State, 1, $"http://192.0.2.{host.Id}:7400", host.Id == Leader ? "spm" : "hsm", host.Since, "device",
+            $"1.4.0+{new string('c', 40)}", 0, host.Maintenance, "node", host.Id == 1 ? null : host.Reached, "only")),
     ];
 
     public Task<HostReport> AskAsync(string url)

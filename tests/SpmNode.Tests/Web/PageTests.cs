@@ -55,6 +55,20 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [Fact]
+    public async Task A_pool_that_fills_within_days_is_not_well_and_a_long_version_fits()
+    {
+        pool.Space = pool.Space with { SecondsToFull = 31 * 3600 };
+        pool.Volumes[8] = pool.Volumes[8] with { Protected = true };
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url, new() { Width = 1000, Height = 900 });
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The pool will be full in 31 hours at this rate");
+        await Expect(page.Locator("#hosts td.wide").First).ToHaveTextAsync("1.4.0+ccccccc");
+        Assert.Equal(1000, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+        await Expect(page.Locator("#volumes tr", new() { HasText = "protected" }).Locator("button"))
+            .ToHaveTextAsync(["Snapshot", "Resize"]);
+    }
+
+    [Fact]
     public async Task A_refused_action_shows_the_nodes_own_words()
     {
         pool.Node.Extend = _ => throw Refusal.NoSpace("the pool is full: 0 B are free. Delete volumes or add a device.");
@@ -165,6 +179,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     public async Task An_operator_creates_snapshots_resizes_and_deletes_a_disk()
     {
         pool.Node.Writer = null;
+        pool.Tasks.Work.SetResult(ScriptedNode.Volume);
         pool.Snapshot("scratch", "old");
         await using var served = await ServeAsync(Role.Operator);
         var page = await chromium.OpenAsync(served.Url);
@@ -181,9 +196,10 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         [
             CreateVolumeRequest { Alias: "größer", VirtualSizeBytes: 20L << 30, Unique: true },
             VolumeChange.CreateSnapshot { Snapshot: "new" },
-            VolumeChange.Resize { VirtualSizeBytes: 50L << 30 }, VolumeChange.DeleteSnapshot { Snapshot: "old" },
+            VolumeChange.Resize { VirtualSizeBytes: 50L << 30 },
             DeleteVolumeRequest { WithSnapshots: true },
         ], string.Join('\n', changes));
+        Assert.Equal([("merge", pool.Volumes[8].Volume)], pool.Tasks.List().Select(task => (task.Kind, task.Volume)));
         Assert.All(changes.Skip(1), change => Assert.Equal(pool.Volumes[8].Volume, change.Volume));
     }
 

@@ -30,8 +30,13 @@ static partial class StateCheck
         }
     }
 
+    /// <remarks>Earlier releases lack the route.</remarks>
+    public static void DiskTasks(Pool pool) => None("tasks are running", pool.Nodes.SelectMany(node =>
+        node.Get("hosts").Items().Exists(host => host.Text("build") is ['1', '.', '0', ..]) ? [] : Running(node.Get("disk-tasks"))));
+
     public static void Tasks(Pool pool)
     {
+        DiskTasks(pool);
         var spms = Pool.Domains.Select(domain => pool.Spms[domain].Nodes[domain]).ToList();
         None("tasks are running", pool.Nodes.SelectMany(node => Running(node.Get("guest-tasks"))));
         None("tasks are running", spms.SelectMany(node => Running(node.Get("tasks"))));

@@ -61,9 +61,9 @@ sealed partial class Clients(string program)
 
     /// <summary>The requests that R38 allows to fence a host.</summary>
     [GeneratedRegex("^(host fence|snapshot|volume (activate|attach|handover|delete|merge|collapse|compact|resize|reduce|template))"
-        + "|--parent|--in-place")]
+        + "|^disk (clone|snapshot|resize|compact|delete)|^template delete|--parent|--in-place")]
     private static partial Regex NeedsDisk();
 
-    [GeneratedRegex("^(template add|volume (import|export|backup|restore|move)|domain drain )|--from|--parent")]
+    [GeneratedRegex("^(template add|volume (import|export|backup|restore|move)|disk (clone|move|export)|domain drain )|--from|--parent")]
     private static partial Regex Transfers();
 }

@@ -31,7 +31,7 @@ static class MoveOperations
         SpaceOperations.AddFiller(user);
     }
 
-    static void Run(Operator user, string command, string source, List<Disk> disks)
+    public static void Run(Operator user, string command, string source, List<Disk> disks)
     {
         var (target, abandons) = (Pool.Other(source), user.Random.OneIn(2) && user.Pool.IsFailing);
         bool HasMoved(Disk disk) => user.IsReady(target, disk.Name) && user.Volumes(source).All(volume => volume.Image != disk.Top!.Image);

@@ -9,6 +9,7 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
     public static readonly Operation[] All =
     [
         .. DiskOperations.All, .. ChainOperations.All, .. GuestOperations.All, .. BackupOperations.All, .. MoveOperations.All,
+        .. WholeDiskOperations.All,
         .. SpaceOperations.All, .. HostOperations.All, .. Failures.All,
     ];
 
