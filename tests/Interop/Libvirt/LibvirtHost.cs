@@ -25,6 +25,24 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
     /// <param name="next">The location of a second storage domain.</param>
     public async Task StartAsync(int hostId, string? next = null)
     {
+        await PrepareAsync();
+        await DoAsync($$"""
+            echo '{"lun":"{{domain}}","hostId":{{hostId}},"listen":"{{address}}:7400","sleep":"none","warmUp":false}' >/etc/spm/node.json
+            """);
+        var domains = new DomainHost(machine, folder);
+        if (next is not null)
+        {
+            await DoAsync($"spm domain attach next --domain {next} --yes");
+            await domains.StartAsync("gateway", "next");
+        }
+        await Task.WhenAll(StartNodeAsync(), StartLibvirtAsync());
+        await (next is null ? JoinedAsync() : domains.ReadyAsync(address));
+        await DoAsync("spm libvirt setup");
+    }
+
+    /// <summary>Configures libvirt, but not the node.</summary>
+    public async Task PrepareAsync()
+    {
         // The capability cache is shared, because probing QEMU is most of libvirtd's start.
         await DoAsync($$"""
             mkdir -p /run/guest /var/log/libvirt /var/cache/libvirt /etc/libvirt /etc/spm {{folder}}/{{Name}} {{folder}}/cache
@@ -42,17 +60,7 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
             printf '%s\n' 'auth_unix_rw = "none"' 'auth_tcp = "none"' 'listen_tls = 0' 'listen_tcp = 1' \
                 'host_uuid = "{{Guid.NewGuid()}}"' >/etc/libvirt/libvirtd.conf
             printf '%s\n' '192.0.2.1 hosta' '192.0.2.2 hostb' >>/etc/hosts
-            echo '{"lun":"{{domain}}","hostId":{{hostId}},"listen":"{{address}}:7400","sleep":"none","warmUp":false}' >/etc/spm/node.json
             """);
-        var domains = new DomainHost(machine, folder);
-        if (next is not null)
-        {
-            await DoAsync($"spm domain attach next --domain {next} --yes");
-            await domains.StartAsync("gateway", "next");
-        }
-        await Task.WhenAll(StartNodeAsync(), StartLibvirtAsync());
-        await (next is null ? JoinedAsync() : domains.ReadyAsync(address));
-        await DoAsync("spm libvirt setup");
     }
 
     /// <summary>Returns without waiting for its host id.</summary>

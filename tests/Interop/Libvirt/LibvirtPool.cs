@@ -24,7 +24,12 @@ sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
 
     /// <param name="kind"><c>block</c>: a file as the LUN, served over NBD. <c>file</c>: a directory.</param>
     /// <param name="second">The kind of a further storage domain, <c>next</c>.</param>
-    public static async Task<LibvirtPool> StartAsync(string kind, string? second = null)
+    public static Task<LibvirtPool> StartAsync(string kind, string? second = null) => StartAsync(kind, second, isBare: false);
+
+    /// <summary>Starts only the machines, without storage, nodes or libvirtd.</summary>
+    public static Task<LibvirtPool> StartBareAsync(string kind) => StartAsync(kind, null, isBare: true);
+
+    static async Task<LibvirtPool> StartAsync(string kind, string? second, bool isBare)
     {
         foreach (var tool in new[] { "libvirtd", "virsh", "virt-install", "qemu-system-x86_64", "curl" })
         {
@@ -33,7 +38,7 @@ sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
         var pool = new LibvirtPool(kind, second);
         try
         {
-            await pool.StartAsync();
+            await pool.StartAsync(isBare);
             return pool;
         }
         catch
@@ -133,13 +138,17 @@ sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
             : $"truncate -s 12G {domain}; spm domain create --extent-size 4M")
         + $" --domain {domain} --io-timeout 2 --watchdog-timeout 0");
 
-    async Task StartAsync()
+    async Task StartAsync(bool isBare)
     {
         machines.Add(await SimulatedMachine.StartAsync("hosta", folder));
         machines.Add(await SimulatedMachine.StartAsync("hostb", folder));
         await SimulatedMachine.ConnectAsync(machines[0], "192.0.2.1", machines[1], "192.0.2.2");
         var domain = $"{folder}/pool";
         (A, B) = (new(machines[0], "192.0.2.1", folder, domain), new(machines[1], "192.0.2.2", folder, domain));
+        if (isBare)
+        {
+            return;
+        }
         var next = second is null ? null : $"{folder}/next";
         await Task.WhenAll(CreateAsync(kind, domain), next is null ? Task.CompletedTask : CreateAsync(second!, next));
         await Task.WhenAll(A.StartAsync(1, next), B.StartAsync(2, next));

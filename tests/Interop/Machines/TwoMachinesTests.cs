@@ -34,7 +34,7 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
     public async Task The_commands_of_the_README_make_a_pool_in_which_every_host_creates_activates_and_extends()
     {
         var commands = ReadmeCommands();
-        Assert.Equal(["init", "join", "volume create"], commands.Select(command => Verb().Match(command).Groups[1].Value));
+        Assert.Equal(["init", "join", "disk create db"], commands.Select(command => Verb().Match(command).Groups[1].Value));
         // Without systemd there is nothing that starts the node.
         Assert.Contains("Start the node: spm node", (await hosta.TypeAsync(commands[0] + " --io-timeout 1 --watchdog-timeout 0 --yes")).Succeeded().Output, StringComparison.Ordinal);
         await hosta.StartNodeAsync("spm node");

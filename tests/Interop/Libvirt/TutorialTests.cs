@@ -1,0 +1,102 @@
+using System.Diagnostics;
+using OvirtSpm.Contracts;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Libvirt;
+
+/// <summary>Runs the commands of docs/tutorial.md, and does what its text asks of the reader in between.</summary>
+[Trait("suite", "libvirt")]
+public sealed class TutorialTests(ITestOutputHelper output)
+{
+    [Fact]
+    public Task The_tutorial_leads_to_a_restored_backup_and_past_a_failed_host() => FollowAsync("file");
+
+    [Fact(Explicit = true)]
+    public Task The_tutorial_works_on_a_LUN() => FollowAsync("block");
+
+    async Task FollowAsync(string kind)
+    {
+        await using var pool = await LibvirtPool.StartBareAsync(kind);
+        await Task.WhenAll(new[] { pool.A, pool.B }.Select(async host =>
+        {
+            await host.PrepareAsync();
+            await host.StartLibvirtAsync();
+        }));
+        await pool.A.DoAsync($"""
+            cd {pool.Folder}; {(kind == "file" ? "mkdir" : "truncate -s 50G")} pool
+            qemu-img create -f qcow2 cloud.qcow2 8M; qemu-io cloud.qcow2 -c 'write -P 1 0 1M'
+            """);
+        var blocks = (await File.ReadAllTextAsync(Clone.At("docs/tutorial.md"))).Split("```").Where((_, index) => index % 2 == 1);
+        foreach (var line in blocks.SelectMany(block => block.Trim().Split('\n')))
+        {
+            var parts = line.Split('#', StringSplitOptions.TrimEntries);
+            LibvirtHost[] hosts = parts[^1] switch { "on both" => [pool.A, pool.B], "on host2" => [pool.B], _ => [pool.A] };
+            foreach (var host in hosts)
+            {
+                await RunAsync(pool, host, parts[0], isLun: kind == "block");
+            }
+        }
+        Assert.Equal("running", await pool.A.DoAsync("virsh domstate web"));
+        await pool.A.DoAsync("virsh destroy web");
+        await pool.ActiveOnlyOnAsync(null);
+        await pool.A.RefusedAsync("spm disk delete web --yes", "protected");
+        await pool.A.DoAsync(IdleGuest.Verify("web", 1, 2, 4));
+    }
+
+    /// <remarks>The machines have no package, systemd, terminal, SSH or device-mapper, and the guest has no operating system.</remarks>
+    async Task RunAsync(LibvirtPool pool, LibvirtHost host, string command, bool isLun)
+    {
+        command = command.Replace("/dev/mapper/WWID", $"{pool.Folder}/pool").Replace("/backup", $"{pool.Folder}/backup")
+            .Replace("qemu+ssh://host2/system", $"--unsafe {pool.B.Uri} tcp://{pool.B.Address}").Replace("host2", pool.B.Name)
+            .Replace("10G", "100M").Replace("+5G", "+50M");
+        async Task TypeAsync(string line) => output.WriteLine($"{host.Name}$ {line}\n{await host.DoAsync($"cd {pool.Folder}; {line}")}");
+        static string Write(int mebibyte, int value) => IdleGuest.Write(0, mebibyte, value).Replace(" vm ", " web ");
+        switch (command.Split(' '))
+        {
+            case ["apt", ..]:
+                break;
+            case ["spm", ("init" or "join") and var verb, ..]:
+                await TypeAsync($"{command} --yes --watchdog none {(verb == "init" ? "--io-timeout 2 --watchdog-timeout 0" : "")}");
+                await host.StartNodeAsync();
+                await host.JoinedAsync();
+                break;
+            case ["virt-install", ..]:
+                command = command.Replace("--memory 2048 ", "").Replace("--cloud-init ", "")
+                    .Replace("virt-install --", $"{IdleGuest.Install} --");
+                await TypeAsync(!isLun ? command : $"{command.Split("--disk")[0]} --disk none --print-xml | virsh define /dev/stdin; "
+                    + "spm guest attach web web; virsh start web");
+                await host.WatchesAsync();
+                break;
+            case ["spm", "disk", "delete", ..]:
+                await TypeAsync($"{command} --yes");
+                break;
+            case ["spm", "backup", "create", ..]:
+                await TypeAsync($"{Write(1, 2)}; {command}; {Write(1, 3)}");
+                break;
+            case ["virsh", "shutdown", var guest]:
+                await TypeAsync($"virsh destroy {guest}");
+                await pool.ActiveOnlyOnAsync(null);
+                await pool.B.RefusedAsync("spm disk delete web >&2", "'web' on hosta", "--yes");
+                break;
+            case ["spm", "backup", "restore", ..] when isLun:
+                await TypeAsync($"{command}; spm guest attach web web");
+                break;
+            case ["spm", "host", "confirm-dead", var dead]:
+                await pool.B.DoAsync(Write(2, 4));
+                await PowerOffAsync(pool);
+                await TypeAsync($"{command} --yes {dead}");
+                break;
+            default:
+                await TypeAsync(command);
+                break;
+        }
+    }
+
+    static async Task PowerOffAsync(LibvirtPool pool)
+    {
+        using var init = Process.GetProcessById(int.Parse(pool.B.Machine.Init));
+        init.Kill();
+        await NodeCluster.WaitAsync("hostb is dead", async () =>
+            (await pool.A.GetAsync<HostReply[]>("hosts")).Any(host => host is { Name: "hostb", State: "dead" }));
+    }
+}
