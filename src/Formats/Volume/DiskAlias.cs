@@ -71,5 +71,6 @@ public static class DiskAlias
         alias.Length % 4 == 0 && alias.All(char.IsAsciiHexDigit) ? Encoding.Unicode.GetString(Convert.FromHexString(alias)) : alias;
 
     // Leave non-ASCII letters unescaped: each escape would take six of the 210 characters.
-    internal static readonly JsonSerializerOptions Relaxed = new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    internal static readonly JsonSerializerOptions Relaxed =
+        new() { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 }

@@ -16,6 +16,7 @@ public sealed class MetricsPage : IDisposable
     readonly MeterListener listener = new();
     readonly Lock guard = new();
     readonly List<ExposedInstrument> instruments = [];
+    long scrapes;
 
     /// <param name="meter">Matched by instance, because another node in the process may have a meter with the same name.</param>
     public MetricsPage(Meter meter)
@@ -43,12 +44,20 @@ public sealed class MetricsPage : IDisposable
     /// <summary>The volumes for <see cref="DiskMetrics"/>. Only the node that owns the domain has any.</summary>
     public Func<IReadOnlyList<VolumeInfo>> Volumes { get; set; } = () => [];
 
+    /// <summary>Shares one reading, which may scan all volumes, among the gauges of a scrape.</summary>
+    public Func<NodeReadings> OncePerScrape(Func<NodeReadings> read)
+    {
+        (long Scrape, NodeReadings? Readings) last = (-1, null);
+        return () => (last.Scrape == scrapes ? last : last = (scrapes, read())).Readings!;
+    }
+
     /// <summary>A gauge that fails is omitted, with a comment line. The other metrics are needed most when something is wrong.</summary>
     public string Read()
     {
         // Serialize scrapes: each one rebuilds the observed gauges, and must not see another's partial state.
         lock (guard)
         {
+            scrapes++;
             instruments.ForEach(instrument => instrument.BeginReading());
             var remarks = "";
             try

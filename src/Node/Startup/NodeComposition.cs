@@ -57,7 +57,7 @@ static class NodeComposition
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
         };
-        metrics.Readings = () => Read(node);
+        metrics.Readings = page.OncePerScrape(() => Read(node));
         page.Volumes = () => node.Pool?.SampleVolumes() ?? [];
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var service = new NodeService(

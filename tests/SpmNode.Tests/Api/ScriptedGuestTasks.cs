@@ -13,13 +13,16 @@ sealed class ScriptedGuestTasks : IGuestTasks
 
     public List<GuestWork> Begun { get; } = [];
 
+    /// <summary>The id of a new task, which starts with that of its host.</summary>
+    public string Id { get; set; } = backup.Task;
+
     /// <summary>Set to make every task fail.</summary>
     public string? Error { get; set; }
 
     public Task<TaskReply> BeginAsync(GuestWork asked)
     {
         Begun.Add(asked);
-        return Task.FromResult(backup);
+        return Task.FromResult(backup with { Task = Id });
     }
 
     public IReadOnlyList<TaskReply> List() => [];

@@ -48,7 +48,8 @@ sealed class PagePool : IOtherHosts
 
     public double? Silent { get; set; }
 
-    public SpaceReply Space { get; set; } = new(35 * 1024 * GiB / 1024, 21 * GiB, 46 * GiB, 300, 105 * GiB, 2 * GiB, 85, "ample", 3 << 10, 7_200_000);
+    public SpaceReply Space { get; set; } =
+        new(35 * 1024 * GiB / 1024, 21 * GiB, 46 * GiB, 300, 105 * GiB, 2 * GiB, 85, "ample", 3 << 10, 7_200_000);
 
     /// <summary>The SPM and the other hosts are asked at the same time.</summary>
     public int OthersAsked => Volatile.Read(ref othersAsked);

@@ -207,7 +207,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     public async Task The_disk_of_a_running_guest_is_changed_by_a_guest_task_whose_outcome_is_shown()
     {
         var tasks = (ScriptedGuestTasks)pool.Node.GuestTasks;
-        tasks.Error = "QEMU has exited.";
+        (tasks.Id, tasks.Error) = ("1-9f3c51d07be2a644", "QEMU has exited.");
         await using var served = await ServeAsync(Role.Operator);
         await SubmitAsync(await chromium.OpenAsync(served.Url), "Snapshot db", "now", tasks.Error);
         Assert.Equal([pool.Volumes[0].Volume], Assert.IsType<GuestWork.Snapshot>(Assert.Single(tasks.Begun)).Disks);

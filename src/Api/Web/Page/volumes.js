@@ -88,8 +88,8 @@ function stateOf(volume) {
 const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '');
 
 function create() {
-  const row = make('tr', '', make('th', '', make('span'), make('span', 'tag')), make('td', 'wide'), make('td', '', make('span'), make('span', 'beside')),
-    make('td', 'number wide'), make('td', 'number'), make('td', 'acts'));
+  const row = make('tr', '', make('th', '', make('span'), make('span', 'tag')), make('td', 'wide'),
+    make('td', '', make('span'), make('span', 'beside')), make('td', 'number wide'), make('td', 'number'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
 }
