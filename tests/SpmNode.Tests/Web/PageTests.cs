@@ -216,6 +216,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     static async Task SubmitAsync(IPage page, string button, string typed, string outcome)
     {
         await page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
+        await Expect(page.GetByRole(AriaRole.Dialog)).ToBeVisibleAsync();
         await page.Keyboard.TypeAsync(typed);
         await page.Locator("#ask-yes").ClickAsync();
         // A string ignores case, so "Resized" would match the adjacent buttons "Resize" and "Delete".
