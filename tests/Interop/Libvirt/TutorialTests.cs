@@ -61,10 +61,11 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await host.JoinedAsync();
                 break;
             case ["virt-install", ..]:
-                command = command.Replace("--memory 2048 ", "").Replace("--cloud-init ", "")
+                command = command.Replace("--memory 2048 --osinfo debian11 ", "").Replace("--cloud-init ", "")
                     .Replace("virt-install --", $"{IdleGuest.Install} --");
-                await TypeAsync(!isLun ? command : $"{command.Split("--disk")[0]} --disk none --print-xml | virsh define /dev/stdin; "
-                    + "spm guest attach web web; virsh start web");
+                await TypeAsync(!isLun ? $"{command},bus=virtio"
+                    : $"{command.Split("--disk")[0]} --disk none --print-xml | virsh define /dev/stdin; "
+                        + "spm guest attach web web; virsh start web");
                 await host.WatchesAsync();
                 break;
             case ["spm", "disk", "delete", ..]:
