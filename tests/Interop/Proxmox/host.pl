@@ -51,6 +51,8 @@ sub firmware {
     ];
 }
 
+sub PVE::HA::LRM::exec_resource_agent { return activate_for_start(@_) }
+
 sub qmp { return PVE::QemuServer::Monitor::mon_cmd(100, @_) }
 
 # The function that Proxmox VE has for this needs its patched QEMU.
@@ -85,6 +87,7 @@ my %calls = (
         my @drives = map { drive($volumes[$_], $_) } keys @volumes;
         return [map { $machine < 10 ? ('-drive', drive_option($_)) : blockdev_arguments($_) } @drives];
     },
+    ha_start => sub { PVE::HA::LRM::exec_resource_agent(@_); 1 },
     machine => sub { $machine = shift },
     firmware => \&firmware,
     prepare_migration => sub { bless({ node => $_[0], opts => { online => 1 }, rem_ssh => [] }, 'PVE::QemuMigrate')->prepare(100) },

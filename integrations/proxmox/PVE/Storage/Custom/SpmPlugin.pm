@@ -322,7 +322,8 @@ sub _path {
 sub _attach {
     my ($node, $volume, %request) = @_;
     $request{pid} = int $$ if !PVE::RESTEnvironment->can('is_worker') || PVE::RESTEnvironment->is_worker;
-    return $node->call(PUT => "attachments/$volume->{volume}", { %request, idleSeconds => $IDLE_SECONDS });
+    my $call = PVE::Storage::Custom::Spm::Caller::is_ha_worker() ? 'call_until_fenced' : 'call';
+    return $node->$call(PUT => "attachments/$volume->{volume}", { %request, idleSeconds => $IDLE_SECONDS });
 }
 
 sub _find {

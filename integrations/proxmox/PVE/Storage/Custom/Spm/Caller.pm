@@ -14,6 +14,9 @@ sub use_of_path {
     return _arguments_of(qr/::(?:qemu_drive_mirror|change_medium)\z/) ? 'qmp' : '';
 }
 
+# The HA manager forks its workers, which inherit its call stack.
+sub is_ha_worker { return defined _arguments_of(qr/\APVE::HA::/) }
+
 sub starts_tpm { return defined _arguments_of(qr/::start_swtpm\z/) }
 
 # On the source of a migration, before the target is started: the id and the configuration of the VM.

@@ -13,7 +13,7 @@ use Socket qw(AF_UNIX MSG_NOSIGNAL SOCK_STREAM pack_sockaddr_un);
 use Time::HiRes qw(CLOCK_MONOTONIC clock_gettime);
 
 # pvestatd waits for reads, and Proxmox VE aborts a change after 60 s under its storage lock.
-my ($READ_SECONDS, $CHANGE_SECONDS, $RETRY_SECONDS) = (4, 45, 20);
+my ($READ_SECONDS, $CHANGE_SECONDS, $RETRY_SECONDS, $FENCE_SECONDS) = (4, 45, 20, 300);
 my %TRANSIENT = map { $_ => 1 } qw(NotLeader OutcomeUnknown Unavailable);
 
 sub new {
@@ -42,6 +42,18 @@ sub call_if_exists {
     return $error && $error->{code} ne 'NotFound' ? $self->fail($error->{error}) : $reply;
 }
 
+# As call, but waits while a silent host has the disk. The HA manager gives up after four failed starts, possibly before the fence.
+sub call_until_fenced {
+    my ($self, @request) = @_;
+    local $self->{deadline} = _now() + $FENCE_SECONDS + $CHANGE_SECONDS;
+    my ($reply, $error) = $self->_request(@request);
+    while ($error && ($error->{reason} // '') eq 'HOST_SILENT' && _now() < $self->{deadline} - $CHANGE_SECONDS) {
+        Time::HiRes::sleep(2);
+        ($reply, $error) = $self->_request(@request);
+    }
+    return $error ? $self->fail($error->{error}) : $reply;
+}
+
 sub _now { return clock_gettime(CLOCK_MONOTONIC) }
 
 # Every change that the plugin requests is idempotent, so it is repeated while the SPM role moves.
@@ -51,7 +63,7 @@ sub _request {
     my $text = join "\r\n", "$method /v1/$path HTTP/1.0", 'Host: localhost', 'Content-Type: application/json',
         'Content-Length: ' . length $json, '', $json;
     my $began = _now();
-    my $deadline = $began + ($method eq 'GET' ? $READ_SECONDS : $CHANGE_SECONDS);
+    my $deadline = $self->{deadline} // $began + ($method eq 'GET' ? $READ_SECONDS : $CHANGE_SECONDS);
     my ($reply, $error) = $self->_parse($self->_exchange($text, $deadline));
     while ($error && $TRANSIENT{ $error->{code} } && $method ne 'GET' && _now() < $began + $RETRY_SECONDS) {
         Time::HiRes::sleep(0.5);
