@@ -99,6 +99,7 @@ make_package() {
         "$root/packaging/spm-node.service" >"$stage/usr/lib/systemd/system/spm-node@.service"
     cp "$root"/packaging/spm-backup.{service,timer} "$stage/usr/lib/systemd/system/"
     install -D "$root/packaging/libvirt-hook" "$stage/etc/libvirt/hooks/qemu.d/spm"
+    install -D "$root/packaging/fence_pacemaker" "$stage/usr/sbin/fence_pacemaker"
     install -D "$root/packaging/apparmor-libvirt-qemu" "$stage/etc/apparmor.d/abstractions/libvirt-qemu.d/ovirt-spm"
     install -D "$root/packaging/tmpfiles.conf" "$stage/usr/lib/tmpfiles.d/ovirt-spm.conf"
     (cd "$stage" && find etc -type f -printf '/%p\n' | LC_ALL=C sort) >"$stage/DEBIAN/conffiles"
@@ -109,7 +110,7 @@ make_package() {
     mkdir -p "$stage/usr/share/lintian/overrides" && cp "$root/packaging/lintian-overrides" "$stage/usr/share/lintian/overrides/ovirt-spm"
 
     find "$stage" -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
-    chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm"
+    chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm" "$stage/usr/sbin/fence_pacemaker"
     cp "$root"/packaging/{postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
     sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$arch/; s/@QEMU@/$qemu/; s/@SIZE@/$(du -k -s --apparent-size "$stage/usr" | cut -f1)/" \
         "$root/packaging/control" >"$stage/DEBIAN/control"

@@ -18,6 +18,9 @@ public sealed record AttachRequest(
 
     /// <summary>Reason of a refusal: the disk is active on a host whose node is not running.</summary>
     public const string HostDead = "HOST_DEAD";
+
+    /// <summary>Reason of a refusal: the disk's host does not respond, and a later request can get it fenced.</summary>
+    public const string HostSilent = "HOST_SILENT";
 }
 
 /// <param name="Disk">The name that survives snapshots: the image's UUID, or the volume's for a snapshot.</param>
@@ -38,7 +41,11 @@ public sealed record LibvirtHookRequest(string Operation, string Xml);
 
 /// <param name="Directory">The directory on this host that contains the permanent paths of the disks.</param>
 /// <param name="Disks">For <c>restore</c>: disk elements that replace those with the same target in the saved XML.</param>
-public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks = null);
+public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks = null)
+{
+    /// <summary>For a guest that may be registered: the step that the hook must request once all domains have replied.</summary>
+    public DefinitionAction? Next { get; init; }
+}
 
 /// <summary>Adds a disk to a libvirt domain, or updates its disk element.</summary>
 /// <param name="Domain">The name or UUID of the libvirt domain.</param>

@@ -26,7 +26,7 @@ public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeRe
     public static IReadOnlyList<DiskSummary> Of(IReadOnlyList<VolumeReply> volumes)
     {
         var layers = volumes.Where(volume => volume.Role == "internal").ToLookup(volume => volume.Volume);
-        HashSet<string> listed = [.. volumes.Where(volume => volume.Scratch == true).Select(volume => volume.Volume)];
+        HashSet<string> listed = [.. volumes.Where(one => one.Scratch == true || one.Guest is not null).Select(one => one.Volume)];
         List<DiskSummary> disks = [];
         // Internal volumes come last: one that no disk reaches is in a damaged chain, and must not disappear.
         foreach (var top in volumes.OrderBy(volume => volume.Role == "internal").Where(volume => listed.Add(volume.Volume)))

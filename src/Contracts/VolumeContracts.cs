@@ -53,6 +53,9 @@ public sealed record VolumeReply(
     /// <summary>Set if the volume cannot be deleted, reverted or replaced.</summary>
     public bool? Protected { get; init; }
 
+    /// <summary>For a guest volume, which is not a disk: the UUID of the guest whose definition it holds.</summary>
+    public Guid? Guest { get; init; }
+
     /// <summary>The reply to a repeated merge, when the volume has already been merged into its parent and deleted.</summary>
     public static VolumeReply Merged(string volume) => new(volume, Image: "", Parent: null, Role: "", Alias: null, "cow", "sparse",
         VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);
@@ -113,6 +116,9 @@ public sealed record CreateVolumeRequest(
 {
     /// <inheritdoc cref="LiveStep.Devices"/>
     internal IReadOnlyList<string>? Devices { get; init; }
+
+    /// <summary>H9: makes the volume a guest volume. Clients cannot set it.</summary>
+    internal Guid? Guest { get; init; }
 
     string ITaskRequest.Kind => Source is null ? "create" : "copy";
 
@@ -296,5 +302,5 @@ public sealed record ActivateVolumeReply(
 public sealed record DiskReply(string Node, IReadOnlyList<string> BlockDevices, string Qemu, string Libvirt);
 
 /// <param name="Reason">A machine-readable cause where one code has several, e.g. <c>VDI_IS_TEMPLATE</c>.</param>
-/// <param name="Host">Name of the host that has the disk, with the reasons <c>IN_USE</c> and <c>HOST_DEAD</c>.</param>
+/// <param name="Host">Name of the host that has the disk, with the reasons <c>IN_USE</c>, <c>HOST_DEAD</c> and <c>HOST_SILENT</c>.</param>
 public sealed record ErrorReply(string Error, string Code, string? Reason = null, string? Host = null);

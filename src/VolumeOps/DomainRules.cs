@@ -78,6 +78,7 @@ static class DomainRules
     /// </summary>
     public static void Admit(SpaceTags rules, VolumeSpec wanted, ImageOrigin origin)
     {
+        GuestVolumeRules.Admit(origin);
         RefuseSize(rules, wanted.CapacityBytes);
         var isNewDisk = LiveMark.Of(wanted.Slot(Guid.Empty, DateTimeOffset.UnixEpoch)) is { } mark
             ? mark.Kind == LiveKind.Arrival

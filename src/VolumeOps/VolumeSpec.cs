@@ -18,6 +18,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public bool IsFlat { get; init; }
 
+    /// <inheritdoc cref="CreateVolumeRequest.Guest"/>
+    public Guid? Guest { get; init; }
+
     /// <summary>
     /// The volume is created as a snapshot, so that its image keeps a single top until <see cref="Images.DiskReplacement"/> promotes it.
     /// </summary>
@@ -85,7 +88,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes, request.Flat)
                 : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
             request.Alias,
-            request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null };
+            request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null, Guest = request.Guest };
         if (wanted.Alias is { } alias)
         {
             // Validate the alias before any extent is allocated.
@@ -111,6 +114,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     {
         var slot = IsFlat ? PlainSlot(domain, now).AsFlat() : PlainSlot(domain, now);
         slot = IsReplacement ? slot.AsSnapshot(slot.CreatedUnixSeconds) : slot;
+        slot = Guest is { } guest ? slot.AsGuest(guest) : slot;
         return Amend?.Invoke(slot) ?? slot;
     }
 

@@ -7,6 +7,7 @@ using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Monitor;
@@ -37,6 +38,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public ScriptedQemu? Qemu { get; private set; }
 
     public AttachmentService? Attachments { get; private set; }
+
+    public GuestFolder Folder { get; } = new($"{directory}/guests", $"{directory}/root");
 
     public IReadOnlyList<ActiveVolumeReply> Active => running?.Node.Volumes.Active ?? [];
 
@@ -150,7 +153,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var guests = new GuestService(
             _ => Qemu!, path => active.FindBySocket(path) is { ReadOnly: false } found ? new VolumeKey(domain.Uuid, found.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, active), GrowthPolicy.Default, clock, new MonitorInstruments(meter),
-            log) { Store = new WatchedGuestsFile(directory, machine) };
+            log) { Store = new WatchedGuestsFile(directory, machine), Libvirt = new SilentLibvirt() };
         var exporter = new VolumeExporter(
             domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
             new ExportMetrics(meter), log);
@@ -163,7 +166,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             guestOperations: self => CreateOperations(node, self));
         running = (node, service);
         await await Task.WhenAny(
-            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default));
+            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
+            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default));
     }
 
     /// <summary>Replaces <see cref="ManagedDisks.RunAsync"/>, which starts the same jobs on the thread pool.</summary>
@@ -203,8 +207,10 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         }));
         Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, machine, node.Log));
         var disks = new ManagedDisks(Attachments);
+        var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
         var libvirt = new LibvirtGuests(
-            Attachments, disks, new DomainDisks(live.Links, TestDomain.Uuid, directory), new SavedGuests(live, $"{directory}/saved"));
+            Attachments, disks, poolDisks, new SavedGuests(live, $"{directory}/saved"),
+            new GuestDefinitions(Attachments, poolDisks, new OtherDomains(() => []), Folder));
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(Attachments, libvirt, () => false));

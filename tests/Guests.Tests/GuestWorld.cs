@@ -42,6 +42,14 @@ sealed class GuestWorld : IDisposable
     /// <summary>The number of guest writes that were acknowledged. Each has a sector of its own.</summary>
     public int Written { get; set; }
 
+    /// <summary>A pool with one disk.</summary>
+    public static GuestWorld Started()
+    {
+        var world = new GuestWorld();
+        world.Start();
+        return world;
+    }
+
     /// <summary>Runs a scenario once for each of its steps with a crash at that step, and finally without a crash.</summary>
     /// <param name="run">Receives a pool with one disk, and the step to pass to <see cref="CrashAt"/>.</param>
     public static void ForEachStep(Action<GuestWorld, int> run)

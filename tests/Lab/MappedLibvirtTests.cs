@@ -80,7 +80,7 @@ public class MappedLibvirtTests(SharedHost shared)
         await libvirt.IoAsync("write -P 1 1M 1M");
 
         await node.Host.DoAsync("/usr/local/bin/spm guest import vm");
-        await libvirt.WatchedAsync(Assert.Single(await libvirt.GetAsync<VolumeReply[]>("volumes")).Volume);
+        await libvirt.WatchedAsync(Assert.Single(await libvirt.GetAsync<VolumeReply[]>("volumes"), one => one.Guest is null).Volume);
         await node.WorkAsync(new GuestWork.Snapshot("a") { Guest = "vm" });
         await libvirt.IoAsync("write -P 2 2M 1M");
         Assert.Contains("No devices found", await node.Host.DoAsync("dmsetup ls"));

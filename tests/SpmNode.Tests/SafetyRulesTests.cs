@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.SpmNode.Tests;
 
-/// A comment may cite the guarantees (S, L) and rules (R, F, G) in docs/, and the checkers (C) in the simulation's README.
+/// A comment may cite the guarantees (S, L) and rules (R, F, G, H) in docs/, and the checkers (C) in the simulation's README.
 public partial class SafetyRulesTests
 {
     const string Page = "docs/rules*.md";
@@ -97,10 +97,10 @@ public partial class SafetyRulesTests
     private static partial Regex Comment();
 
     /// <summary>Behind another byte, C3 is machine code.</summary>
-    [GeneratedRegex(@"\b(R\d+[a-z]?|[SLG]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
+    [GeneratedRegex(@"\b(R\d+[a-z]?|[SLGH]\d+|(?<!\b[0-9A-F]{2} )[CF]\d+)\b")]
     private static partial Regex Citation();
 
-    [GeneratedRegex(@"^### ([RSLFG]\d+[a-z]?): ", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^### ([RSLFGH]\d+[a-z]?): ", RegexOptions.Multiline)]
     private static partial Regex Heading();
 
     [GeneratedRegex(@"^\| (C\d+)\b", RegexOptions.Multiline)]

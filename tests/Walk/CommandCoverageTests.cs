@@ -24,7 +24,7 @@ public sealed class CommandCoverageTests
         ["needs a domain that no node uses before or afterwards"] = ["domain adopt", "domain release", "domain remove"],
         ["needs local storage, which has one host"] = ["template fetch", "template forget"],
         ["needs libvirt or another VM manager"] =
-            ["libvirt setup", "libvirt hook", "guest import", "guest attach", "guest detach", "guest migrate-settle"],
+            ["libvirt setup", "libvirt hook", "guest import", "guest attach", "guest detach", "guest migrate-settle", "guest start"],
         ["needs a damaged or orphaned lease, which the model does not track"] = ["lease repair", "lease release"],
     };
 

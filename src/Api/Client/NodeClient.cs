@@ -7,7 +7,7 @@ using OvirtSpm.Formats.Volume;
 namespace OvirtSpm.Api.Client;
 
 /// <summary>A node's HTTP API as seen by the CLI and by other nodes. Redirects to the leader are followed.</summary>
-sealed class NodeClient : IPeerNode, IDisposable
+sealed partial class NodeClient : IPeerNode, IDisposable
 {
     readonly NodeCalls calls;
 

@@ -99,6 +99,7 @@ static class ApiServer
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node);
+        DefinitionRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, settings);

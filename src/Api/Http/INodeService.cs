@@ -16,6 +16,9 @@ interface INodeService : IStoragePool
     /// <inheritdoc cref="Attachments"/>
     ILibvirtGuests? Libvirt => null;
 
+    /// <summary>Null on local storage, whose guests cannot run on another host.</summary>
+    IGuestDefinitions? Definitions => null;
+
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }

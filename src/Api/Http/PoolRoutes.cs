@@ -23,6 +23,7 @@ static class PoolRoutes
         new(Get, "/volumes/{volume}/measure", Role.Viewer, (string volume) => new MeasureVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/snapshots", Role.Viewer, (string volume) => new ListSnapshotsRequest(volume)),
         new(Post, "/live-steps", Role.Member, (LiveStep step) => step),
+        new(Post, "/guest-volumes", Role.Member, (GuestVolumeRequest request) => request),
         new(Post, "/volumes", Role.Operator, (CreateVolumeRequest request) => request),
         new(Post, "/volumes/{volume}/extend", Role.Operator, (string volume, ExtendVolumeRequest request) =>
             request with { Volume = volume }),

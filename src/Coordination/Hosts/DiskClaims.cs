@@ -7,6 +7,9 @@ sealed class DiskClaims(Func<int, Task<bool>> tryFence)
     /// <summary>For storage and commands that cannot fence.</summary>
     public static DiskClaims WithoutFencing { get; } = new(_ => Task.FromResult(false));
 
+    /// <summary>Whether this host has a fence agent for another one. The SPM is expected to have the same.</summary>
+    public Func<HostRecord, bool> CanFence { get; init; } = _ => false;
+
     public Task<bool> TryFenceAsync(int host) => tryFence(host);
 
     /// <summary>Runs a request, and repeats it if the hosts that blocked it could be fenced.</summary>

@@ -12,14 +12,17 @@ static class ReleaseGate
     /// <param name="clock">
     /// If given, waits briefly for joining nodes, which write their member record a moment after they have joined.
     /// </param>
+    /// <param name="supports">Tests a member record; by default, for the support of storage changes.</param>
     /// <exception cref="Refusal">A host has not announced that it supports the change.</exception>
-    public static async Task RequireAsync(IControlArea area, string what, TimeProvider? clock = null)
+    public static async Task RequireAsync(
+        IControlArea area, string what, TimeProvider? clock = null, Func<MemberRecord, bool>? supports = null)
     {
-        var hosts = await UnannouncedAsync(area);
+        supports ??= member => member.FollowsStorageChanges;
+        var hosts = await UnannouncedAsync(area, supports);
         for (var poll = 0; clock is not null && poll < MaxPolls && await AreJoiningAsync(area, hosts); poll++)
         {
             await Task.Delay(PollInterval, clock);
-            hosts = await UnannouncedAsync(area);
+            hosts = await UnannouncedAsync(area, supports);
         }
         var earlier = hosts.ConvertAll(one => KnownHost.Label(one.Host.Host, one.Host.Name));
         if (earlier.Count > 0)
@@ -34,7 +37,7 @@ static class ReleaseGate
         && hosts.TrueForAll(one => one.Member is null && held.Any(holder => holder.HostId == one.Host.Host));
 
     /// <returns>The hosts that have not announced support, each with its current member record if it has one.</returns>
-    static async Task<List<(HostRecord Host, MemberRecord? Member)>> UnannouncedAsync(IControlArea area)
+    static async Task<List<(HostRecord Host, MemberRecord? Member)>> UnannouncedAsync(IControlArea area, Func<MemberRecord, bool> supports)
     {
         var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
         return
@@ -42,7 +45,7 @@ static class ReleaseGate
             .. (await new HostRecordStore(area).ReadAllAsync()).Select(pair => pair.Newest).OfType<HostRecord>()
                 .Select(host => (Host: host, Member: members[host.Host - 1].Newest is { } last && last.Generation >= host.Generation
                     ? last : null))
-                .Where(one => one.Host.Url.Length > 0 && one.Member?.FollowsStorageChanges != true),
+                .Where(one => one.Host.Url.Length > 0 && (one.Member is null || !supports(one.Member))),
         ];
     }
 }

@@ -44,6 +44,11 @@ public sealed record MemberRecord(
     public bool StampsWrites => MapsOversized;
 
     private const uint OversizedFlag = 64;
+
+    /// <summary>The host follows H6 to H9 for registered guests (flag 256).</summary>
+    public bool KeepsGuests { get; init; }
+
+    private const uint GuestsFlag = 256;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
@@ -79,7 +84,8 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
             sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
-            | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0));
+            | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0)
+            | (KeepsGuests ? GuestsFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -123,7 +129,7 @@ public sealed record MemberRecord(
             return RecordError.BadField;
         }
 
-        record = parsed with { MapsOversized = (flags & OversizedFlag) != 0 };
+        record = parsed with { MapsOversized = (flags & OversizedFlag) != 0, KeepsGuests = (flags & GuestsFlag) != 0 };
         return RecordError.None;
     }
 

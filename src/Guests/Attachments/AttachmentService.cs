@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -18,6 +19,9 @@ sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 /// <summary>Attaches and detaches disks for VM managers. Both operations can safely be repeated after an interruption.</summary>
 sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList list)
 {
+    /// <summary>Part of every refusal with the reason <see cref="AttachRequest.HostSilent"/>.</summary>
+    public const string AwaitsFencing = "If that host is off or unreachable, a later attempt gets it fenced, which frees the disk";
+
     /// <summary>The task of a guest that has just exited is settled within 9 s.</summary>
     static readonly TimeSpan TaskTimeout = TimeSpan.FromSeconds(15), PhaseTimeout = TimeSpan.FromSeconds(1);
 
@@ -65,6 +69,11 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             }
             if (host.Clock.GetElapsedTime(began) > TaskTimeout)
             {
+                if (toWrite && marked?.Mark is { Host: var other } && other != host.Id && await Peers.IsFenceableAsync(other)
+                    && await Peers.IsSilentAsync(other))
+                {
+                    throw await SilentAsync(other, marked);
+                }
                 var why = marked?.Mark is { } mark ? LiveMarks.Describe(mark) : "a task is running on it. See 'spm task list'";
                 throw new Refusal(RefusalCode.Conflict, $"the disk cannot be attached now: {why}.") { Reason = LiveMarks.Busy };
             }
@@ -266,14 +275,27 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     Task AnnounceAsync(Attachment incoming, int source, VolumeInfo top) =>
         AskUserAsync(source, new PeerStep.Expect(incoming.Disk, top.Uuid, host.Id), top);
 
+    async Task<Refusal> SilentAsync(int user, VolumeInfo top)
+    {
+        var ((name, called), timing) = (await Peers.NameAsync(user), host.Membership.Timing);
+        return new(RefusalCode.Conflict, $"{Called(top)} is active on {called}, whose node does not respond. {AwaitsFencing}: after "
+            + $"{LeaseTiming.CloneWatchTime(timing.IoTimeout).TotalSeconds:0} s of silence if it is off, and otherwise after "
+            + $"{timing.Expiry.TotalSeconds:0} s. If only its node has stopped, start it. 'spm status' shows failed fencing.")
+        {
+            Reason = AttachRequest.HostSilent, Host = name,
+        };
+    }
+
     async Task AskUserAsync(int user, PeerStep step, VolumeInfo top)
     {
         var (name, called) = await Peers.NameAsync(user);
         Refusal Taken(string reason, string why) =>
             new(RefusalCode.Conflict, $"{Called(top)} is active on {called}: {why}") { Reason = reason, Host = name };
+        var awaitsFence = step is PeerStep.GiveWay && await Peers.IsFenceableAsync(user);
         if (await Peers.IsDownAsync(user))
         {
-            throw Taken(AttachRequest.HostDead, "its node is not running, so a guest there may still write. Start that node, or power the "
+            throw awaitsFence ? await SilentAsync(user, top) : Taken(AttachRequest.HostDead,
+                "its node is not running, so a guest there may still write. Start that node, or power the "
                 + $"host off and run 'spm host confirm-dead {name ?? $"{user}"}'.");
         }
         try
@@ -282,7 +304,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
         catch (Refusal refused)
         {
-            throw Taken(AttachRequest.InUse, refused switch
+            throw awaitsFence && refused.TransportError is not null ? await SilentAsync(user, top)
+                : Taken(AttachRequest.InUse, refused switch
             {
                 { TransportError: { } silence } => $"its node does not respond ({silence}). Start it, and try again.",
                 { Code: RefusalCode.Invalid } or { IsUnknownRoute: true } =>

@@ -26,6 +26,7 @@ static class DiskLookup
 
     /// <summary>The tops of all disks and templates.</summary>
     public static IEnumerable<(Guid Id, VolumeInfo Top)> All(IReadOnlyList<VolumeInfo> all) =>
-        all.Where(volume => volume.Slot is not null).GroupBy(volume => volume.Slot!.Image).Select(image => TopsOf(image.Key, [.. image]))
+        all.Where(volume => volume.Slot is not null && volume.Slot.Guest() is null)
+            .GroupBy(volume => volume.Slot!.Image).Select(image => TopsOf(image.Key, [.. image]))
             .SelectMany(tops => tops.Select(top => (tops.Count == 1 ? top.Slot!.Image : top.Uuid, top)));
 }

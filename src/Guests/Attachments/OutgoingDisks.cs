@@ -89,7 +89,8 @@ sealed class OutgoingDisks(AttachmentService disks)
             if (one is { IsLeaving: false, IsCovered: false } && !disks.IsInTask(one))
             {
                 // On failure, the loop in ManagedDisks retries and reports the error.
-                await disks.DetachAsync(one).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await disks.DetachAsync(one)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             }
         }
         for (var began = host.Clock.GetTimestamp();

@@ -16,6 +16,23 @@ sealed class Peers(LiveHost host)
     public async Task<bool> IsDownAsync(int id) =>
         (await host.Node().HostsAsync()).FirstOrDefault(one => one.HostId == id)?.State is null or "dead" or "free";
 
+    /// <summary>Whether a host that stays silent will be fenced. One that has released its host id never is (R38).</summary>
+    public async Task<bool> IsFenceableAsync(int id) => await host.Membership.ReadRecordAsync(id) is { } record
+        && host.Volumes.Claims.CanFence(record) && (await host.Node().HostsAsync()).Any(one => one.HostId == id && one.State != "free");
+
+    public async Task<bool> IsSilentAsync(int id)
+    {
+        try
+        {
+            await host.PeerAt((await host.Membership.ReadRecordAsync(id))?.Url ?? "").StatusAsync();
+            return false;
+        }
+        catch (Refusal failed)
+        {
+            return failed.TransportError is not null;
+        }
+    }
+
     public async Task<(string? Name, string Called)> NameAsync(int id)
     {
         var name = (await host.Membership.ReadRecordAsync(id))?.Name;

@@ -31,6 +31,7 @@ static class BackupPruning
         // Delete the newest first, and each manifest after its data, so that the next run can complete an interrupted one.
         foreach (var backup in dryRun ? [] : unneeded)
         {
+            GuestArchives.PruneWith(backup);
             File.Delete(backup.File);
             File.Delete(BackupManifest.PathOf(backup.File));
             RemoveIfEmpty(backup.Folder);

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -118,7 +119,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     }
 
     public static Refusal Outdated(DomainXml domain, PoolDisk disk, VolumeInfo top, string problem) => Refusal.Conflict(
-        $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {QemuDisk.Word(domain.Name)} "
+        PortableXml.RevisionOf(domain) is not null
+        ? $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Start it with: spm guest start {QemuDisk.Word(domain.Name)}"
+        : $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {QemuDisk.Word(domain.Name)} "
         + $"{QemuDisk.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
 
     /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>

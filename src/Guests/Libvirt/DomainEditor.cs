@@ -51,8 +51,9 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
     }
 
+    /// <param name="follow">Called after each change of the domain.</param>
     /// <exception cref="Refusal">The running guest has not released the disk.</exception>
-    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request)
+    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
@@ -75,6 +76,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             : Virsh.RunAsync("detach-disk", $"{live.Uuid}", disk.Target, scope);
 
         await (In(stored) is { } defined ? RemoveAsync(defined.Xml, "--config") : Task.CompletedTask);
+        var removed = new PlugDiskReply(live.Name, found.Xml.Target, Live: false);
+        await (stored is null ? Task.CompletedTask : follow(removed));
         if (live.IsRunning && In(live) is { } plugged)
         {
             await RemoveAsync(plugged.Xml, "--live");
@@ -85,7 +88,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
                     + "and is detached when the guest releases it or stops.");
             }
         }
-        return new PlugDiskReply(live.Name, found.Xml.Target, Live: false);
+        await (stored is null ? follow(removed) : Task.CompletedTask);
+        return removed;
     }
 
     /// <summary>
@@ -115,6 +119,15 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             ? Element(top, all, readOnly: false, Path.GetFileName(name))
             : LibvirtDisk.Element([.. SnapshotList.ChainOf(top, all).Select(poolDisks.SocketOf)]);
         return Renewed(disk.Xml, fresh, keepsOptions: true);
+    }
+
+    /// <summary>A registered guest's disk element for this host. It keeps the options that the hook accepts.</summary>
+    public XElement Render(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        var layer = host.Volumes.PresentNext(top) with { ReadOnly = disk.ReadOnly };
+        var isAccepted = disk.Driver("name") is not null && (disk.BypassesCache || !layer.IsDevice) && disk.Driver("cache") != "unsafe"
+            && (disk.ReadOnly || layer.IsRaw || disk.Driver("error_policy") is not ("report" or "ignore"));
+        return Renewed(disk, Element(top, all, layer, null), keepsOptions: isAccepted);
     }
 
     /// <summary>Replaces the elements that name a disk by its path in another storage domain.</summary>

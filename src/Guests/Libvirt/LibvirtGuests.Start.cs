@@ -25,14 +25,15 @@ sealed partial class LibvirtGuests
         return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
     }
 
-    async Task PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    /// <returns>The step that a registered guest needs next.</returns>
+    async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
         if (IsManagedByHand(domain, found))
         {
             // This guest is activated, watched and migrated manually, so only check that its chains are current.
             var volumes = await host.Volumes.ReadAsync();
             found.ToList().ForEach(disk => DomainDisks.Verify(domain, disk, volumes));
-            return;
+            return definitions.MayBeRegistered(domain, volumes) ? DefinitionAction.Begin : null;
         }
         var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
         disks.RefuseUnready(needsHostId: true);
@@ -44,12 +45,14 @@ sealed partial class LibvirtGuests
                 + "disk. Remove one of them with 'virsh detach-disk'.");
         }
         saved.Begin(domain);
+        var next = DefinitionAction.Begin;
         foreach (var disk in found)
         {
-            await AttachAsync(domain, disk, all, incoming);
+            next = await AttachAsync(domain, disk, all, incoming) is { State: AttachmentState.Incoming } ? DefinitionAction.Arrive : next;
         }
         migrating.TryRemove(domain.Uuid, out _);
         Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
+        return definitions.MayBeRegistered(domain, all) ? next : null;
     }
 
     async Task<Attachment> AttachAsync(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all, bool incoming)

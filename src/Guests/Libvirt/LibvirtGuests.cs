@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux.Processes;
 
@@ -11,8 +12,8 @@ namespace OvirtSpm.Guests.Libvirt;
 /// libvirt locks a domain while its hook runs, so a hook call never waits for libvirt. A start cannot succeed without its call;
 /// every other call may be lost, which the loop repairs by asking libvirt about the domains that have attachments.
 /// </remarks>
-sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved)
-    : ILibvirtGuests
+sealed partial class LibvirtGuests(
+    AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved, GuestDefinitions definitions) : ILibvirtGuests
 {
     /// <summary>libvirt's definition of the storage pool, which <c>spm libvirt setup</c> creates.</summary>
     public const string PoolDefinition = $"/etc/libvirt/storage/{DomainDisks.LibvirtPool}.xml";
@@ -29,6 +30,8 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
     /// <summary>Guests between their hook call and the first connection to their QEMU.</summary>
     readonly ConcurrentDictionary<string, bool> starting = [];
 
+    public GuestDefinitions Definitions => definitions;
+
     public async Task<LibvirtReply> HookAsync(LibvirtHookRequest request)
     {
         var domain = DomainXml.Parse(request.Xml ?? "");
@@ -44,10 +47,12 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
                 break;
             case "prepare" when found.Count > 0:
                 starting[LibvirtAddress.Of(domain.Uuid)] = true;
-                await PrepareAsync(domain, found);
-                break;
+                return new LibvirtReply(host.Links.Folder) { Next = await PrepareAsync(domain, found) };
             case "restore" when found.Count > 0 && !IsManagedByHand(domain, found):
-                return new LibvirtReply(host.Links.Folder, await RestoreAsync(domain, found));
+                return new LibvirtReply(host.Links.Folder, await RestoreAsync(domain, found))
+                {
+                    Next = definitions.MayBeRegistered(domain, await host.Volumes.ReadAsync()) ? DefinitionAction.Find : null,
+                };
             case "release":
                 migrating.TryRemove(domain.Uuid, out _);
                 starting.TryRemove(LibvirtAddress.Of(domain.Uuid), out _);
@@ -62,7 +67,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         await plugging.WaitAsync();
         try
         {
-            return await editor.PlugAsync(request, async (domain, disk, plug) =>
+            var plugged = await editor.PlugAsync(request, async (domain, disk, plug) =>
             {
                 disks.RefuseUnready(needsHostId: true);
                 var all = await disks.SettledAsync([.. disk.Ids], toWrite: !disk.Xml.ReadOnly);
@@ -78,6 +83,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
                 }
                 Watch(attachment.Guest, domain.Name).PollNow();
             }, AdoptAsync);
+            return await definitions.FollowAsync(plugged);
         }
         finally
         {
@@ -85,7 +91,7 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
         }
     }
 
-    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => editor.UnplugAsync(request);
+    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => editor.UnplugAsync(request, definitions.FollowAsync);
 
     public async Task<LibvirtReply> ImportAsync(ImportDisksRequest request)
     {
@@ -240,6 +246,10 @@ sealed partial class LibvirtGuests(AttachmentService disks, ManagedDisks managed
 
     async Task EndAsync(string guest, IReadOnlyList<Attachment> attachments)
     {
+        if (attachments.Any(one => disks.List.Current(one) is { HasEnded: false }))
+        {
+            await definitions.EndAsync(LibvirtAddress.DomainOf(guest)!.Value);
+        }
         await saved.EndAsync(LibvirtAddress.DomainOf(guest)!.Value, attachments);
         disks.List.Update(attachments, one => one with { HasEnded = true });
         if (!disks.List.All.Exists(one => one.Guest == guest && !one.HasEnded))

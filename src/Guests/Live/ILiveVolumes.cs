@@ -1,4 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -62,6 +63,8 @@ interface ILiveVolumes
     Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume);
 
     DiskClaims Claims => DiskClaims.WithoutFencing;
+
+    IGuestVolumes GuestVolumes { get; }
 
     /// <summary>Whether a program has this active volume open.</summary>
     Task<bool> IsOpenAsync(Guid volume);

@@ -11,6 +11,9 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
 {
     public const string DefaultFolder = "/etc/spm/fence";
 
+    /// <summary>The file for the hosts that have none of their own. The node adds <c>port=HOST</c>.</summary>
+    public const string DefaultFile = "default";
+
     /// <summary>The timeout for one run of an agent. By default, an agent itself waits up to 20 s for the power state to change.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
@@ -19,9 +22,9 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     /// <summary>The names of the hosts that have a fence agent configuration file.</summary>
     public IReadOnlyList<string> Hosts => !Directory.Exists(folder) ? []
         : [.. Directory.GetFiles(folder).Select(Path.GetFileName).OfType<string>()
-            .Where(name => !name.StartsWith('.') && !name.EndsWith('~')).Order(StringComparer.Ordinal)];
+            .Where(name => !name.StartsWith('.') && !name.EndsWith('~') && name != DefaultFile).Order(StringComparer.Ordinal)];
 
-    public bool Has(string host) => host == Path.GetFileName(host) && File.Exists(Path.Combine(folder, host));
+    public bool Has(string host) => host == Path.GetFileName(host) && File.Exists(FileOf(host));
 
     /// <exception cref="Refusal">The agent failed, or its file cannot be used.</exception>
     public async Task<bool> IsOnAsync(string host) => (await RunAsync(host, "status", 0, StatusOff)).ExitCode == 0;
@@ -30,7 +33,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     public Task SwitchAsync(string host, bool on) => RunAsync(host, on ? "on" : "off", 0);
 
     /// <summary>
-    /// R39: rejects fabric agents. A host behind a closed switch port keeps running, and would write again after <c>on</c>.
+    /// R39, H2: rejects fabric agents. A host behind a closed switch port keeps running, and would write again after <c>on</c>.
     /// </summary>
     /// <remarks>
     /// A fabric agent's metadata declares that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.
@@ -41,14 +44,22 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
         if (AutomaticUnfencing().IsMatch((await RunAsync(host, "metadata")).Output))
         {
             throw Refusal.Unsupported($"the fence agent of '{host}' cuts the host's access to the storage instead of its power, so its "
-                + $"guests would keep running. Name a power agent, such as fence_ipmilan, in {Path.Combine(folder, host)}.");
+                + $"guests would keep running. Name a power agent, such as fence_ipmilan, in {FileOf(host)}.");
         }
     }
+
+    string FileOf(string host) => Path.Combine(folder, Path.Exists(Path.Combine(folder, host)) ? host : DefaultFile);
 
     /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
     async Task<(int ExitCode, string Output)> RunAsync(string host, string action, params int[] expected)
     {
-        var (agent, options) = Read(Path.Combine(folder, host));
+        var file = FileOf(host);
+        var (agent, options) = Read(file);
+        if (Path.GetFileName(file) == DefaultFile)
+        {
+            options.Add(!options.Exists(one => one.Name is "port" or "plug") && !host.Any(char.IsControl) ? ("port", host)
+                : throw Refusal.Invalid($"{file} applies to several hosts, so the node sets the port itself. Remove that line."));
+        }
         var what = $"{agent} (action '{action}' for host '{host}')";
         var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin") ?? throw Refusal.Unavailable(
             $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");

@@ -9,5 +9,10 @@ sealed record GuestOperations(
     GuestTasks Tasks, TaskRecovery Recovery, ManagedDisks Attachments, LibvirtGuests Libvirt, IdleAttachments Idle)
 {
     public IReadOnlyList<BackgroundLoop> Background =>
-        [new("guest task recovery", Recovery.RunAsync), new("attachments", Attachments.RunAsync), new("libvirt guests", Libvirt.RunAsync)];
+    [
+        new("guest task recovery", Recovery.RunAsync), new("attachments", Attachments.RunAsync), new("libvirt guests", Libvirt.RunAsync),
+        new("registered guests", Libvirt.Definitions.Upkeep.RunAsync),
+    ];
+
+    public IEnumerable<WarningReply> Warnings => Attachments.Warnings.Concat(Libvirt.Definitions.Upkeep.Warnings);
 }

@@ -56,6 +56,8 @@ sealed class NodeService : INodeService
 
     public ILibvirtGuests? Libvirt => GuestOperations?.Libvirt;
 
+    public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
+
     public IDiskTransfers Transfers { get; }
 
     public IPoolHistory History => node.History;
@@ -71,7 +73,7 @@ sealed class NodeService : INodeService
         // R50: report the SPM's address only once it is verified, because clients send transfers straight to it.
         var spmUrl = record is not null && node.Clones?.Objection(record) is null ? record.Url : null;
         var space = node.Pool?.Space();
-        var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Attachments.Warnings ?? []);
+        var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Warnings ?? []);
         return new StatusReply(
             ControlArea.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name,
             node.Role.ToString().ToLowerInvariant(),

@@ -166,7 +166,7 @@ sealed class MemberDirectory(
                 controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
                 reached,
                 NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
-                { MapsOversized = true });
+                { MapsOversized = true, KeepsGuests = true });
             if (written is not null)
             {
                 lock (gate)

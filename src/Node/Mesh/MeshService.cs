@@ -203,7 +203,7 @@ sealed class MeshService(
             else
             {
                 log.Warn(
-                    $"{directory.DisplayName(host)} is running but unreachable over the network: check the network between the two hosts");
+                    $"{directory.DisplayName(host)} is unreachable over the network: check its power, and the network between the hosts");
             }
         }
     }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Backups;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux;
@@ -87,9 +88,12 @@ static class NodeComposition
         var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         var disks = new ManagedDisks(attachments);
+        var (poolDisks, state) = (new DomainDisks(common.Links, node.ControlArea.Uuid, sockets), Path.GetFullPath(options.State));
+        var folder = SocketPlace.IsPackaged(options.State) ? new GuestFolder($"{NodeOptions.DefaultState}/guests", Root: "")
+            : new GuestFolder($"{state}/guests", $"{state}/firmware");
         var libvirt = new LibvirtGuests(
-            attachments, disks, new DomainDisks(common.Links, node.ControlArea.Uuid, sockets),
-            new SavedGuests(live, Path.Combine(Path.GetFullPath(options.State), "saved")));
+            attachments, disks, poolDisks, new SavedGuests(live, Path.Combine(state, "saved")),
+            new GuestDefinitions(attachments, poolDisks, new OtherDomains(options.OtherNodes), folder));
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,

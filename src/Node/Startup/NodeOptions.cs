@@ -48,6 +48,9 @@ sealed class NodeOptions
 
     public string? TlsKey { get; set; }
 
+    /// <summary>Not a setting: reads the addresses of the nodes of this host's other shared domains.</summary>
+    internal Func<IEnumerable<string>> OtherNodes { get; set; } = () => [];
+
     /// <summary>The URL to advertise to other hosts instead of the listening address.</summary>
     public string? AdvertiseUrl { get; set; }
 

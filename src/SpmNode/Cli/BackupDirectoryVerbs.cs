@@ -28,11 +28,13 @@ static class BackupDirectoryVerbs
                 entries.Add(EntryOf(backup, verifies ? await catalog.VerifyAsync(backup, stop) : catalog.ProblemOf(backup)));
             }
             Print(entries, verifies ? "verified" : "complete", parsed.GetValue(json));
-            foreach (var problem in catalog.Unreadable.Values)
+            var archives = verifies ? GuestArchives.ProblemsIn(parsed.GetValue(directory)!) : [];
+            List<string> unreadable = [.. catalog.Unreadable.Values, .. archives];
+            foreach (var problem in unreadable)
             {
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: {problem}"));
             }
-            if (verifies && entries.Count(entry => entry.Problem is not null) + catalog.Unreadable.Count is > 0 and var broken)
+            if (verifies && entries.Count(entry => entry.Problem is not null) + unreadable.Count is > 0 and var broken)
             {
                 throw Refusal.Damaged($"{broken} of the backups cannot be restored. Replace the missing or changed files from a copy, "
                     + "or delete those backups and run 'spm volume backup --auto'.");

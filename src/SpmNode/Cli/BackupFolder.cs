@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
+using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -53,6 +54,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 + (failed.HResult == NoSpaceLeft ? "Free some space there, for example with 'spm backup prune'" : "Fix the cause")
                 + ", then repeat the command.");
         }
+        await GuestBackup.WriteAsync(node, path, written.ConvertAll(one => one.Manifest.Image), isUnattended: plans is not null);
         return [.. written.Select(one => one.Reply)];
 
         async Task<int> RestartAsync()

@@ -124,6 +124,9 @@ sealed class BackupSelection(
         List<(string?, string)> sources = [];
         try
         {
+            // Under Pacemaker, libvirt forgets a guest when it stops.
+            sources.AddRange((await node.DefinitionsAsync()).Where(guest => (guest.Host ?? status.Name) == status.Name)
+                .Select(guest => ((string?)guest.Name, string.Concat(guest.Disks))));
             var domains = LibvirtSetup.HasHook ? await Virsh.ListPersistentAsync() : "";
             foreach (var domain in domains.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
             {

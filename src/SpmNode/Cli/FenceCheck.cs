@@ -1,3 +1,5 @@
+using OvirtSpm.SpmNode.GuestCommands;
+
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>Whether this host, as SPM, could fence the others. Only the agents' <c>metadata</c> and <c>status</c> are run.</summary>
@@ -8,17 +10,34 @@ static class FenceCheck
         var agents = ThisHost.FenceAgents(options.FenceDirectory);
         try
         {
-            var covered = agents.Hosts;
-            return covered is [] ? [] :
+            var others = (await OtherHostsAsync(node)).ToList();
+            var covered = agents.Hosts.Union(others.Where(agents.Has)).ToList();
+            return
             [
+                .. await CheckPacemakerAsync(node, hasAgent: covered is not [] || agents.Has(FenceAgents.DefaultFile)),
                 .. await Task.WhenAll(covered.Select(host => TryAsync(host, options.FenceDirectory))),
-                .. (await OtherHostsAsync(node)).Except(covered).Select(host => Finding.Wrong(
+                .. (covered is [] ? [] : others).Except(covered).Select(host => Finding.Wrong(
                     "fencing", $"'{host}' has no fence agent on this host. Create {Path.Combine(options.FenceDirectory, host)}")),
             ];
         }
         catch (UnauthorizedAccessException)
         {
             return [Finding.Wrong("fencing", $"{options.FenceDirectory} cannot be read. Run this command as root")];
+        }
+    }
+
+    static async Task<List<Finding>> CheckPacemakerAsync(NodeClient node, bool hasAgent)
+    {
+        try
+        {
+            return await ClusterManager.ReadConfigurationAsync() is not { } cib
+                || (await node.AskAsync(new GetDomainRequest())).Kind is var kind && LocalDomain.Is(kind) ? []
+                : ClusterManager.Check(cib, [.. (await node.HostsAsync()).Select(host => host.Name)], !hasAgent && kind == "block");
+        }
+        catch (Refusal)
+        {
+            // PoolCheck reports an unreachable node.
+            return [];
         }
     }
 

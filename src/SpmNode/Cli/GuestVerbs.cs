@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Guests;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -15,6 +16,7 @@ static class GuestVerbs
     {
         Watch(), List(), Forget(), GuestImports.GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
         MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
+        DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestRestoreVerb.Create(),
     };
 
     static Command Watch()
@@ -50,10 +52,16 @@ static class GuestVerbs
 
     static Command List()
     {
-        var command = new Command("list", "List the guests that a node watches.") { on, url, json };
+        var all = new Option<bool>("--all") { Description = "list the registered guests too, running or not, with their last host" };
+        var command = new Command("list", "List the guests that a node watches.") { all, on, url, json };
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
+            if (parsed.GetValue(all))
+            {
+                await DefinitionVerbs.ListAsync(node, parsed.GetValue(json));
+                return;
+            }
             Print(parsed, await node.GuestsAsync());
         });
         return command.In(DomainScope.All);

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -15,6 +16,7 @@ static class HostCommands
         "Hosts of the pool")
     {
         List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
+        EvacuateVerb.Create(),
         Forget().As("remove", "host forget"), StorageKinds.Command("host setup").In(DomainScope.Storage),
     };
 

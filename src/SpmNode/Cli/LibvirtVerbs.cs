@@ -2,8 +2,10 @@ using System.CommandLine;
 using System.Diagnostics;
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -79,7 +81,8 @@ static class LibvirtVerbs
                 ? layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
                     .Select(own => CallAsync(parsed, operation, domain, own, own.Key, timeout, stop))
                 : [CallAsync(parsed, operation, domain, layers, null, timeout, stop)]);
-            PrintWith(domain, [.. replies.SelectMany(disks => disks).Select(xml => new DomainDisk(XElement.Parse(xml)))]);
+            await DefinitionHook.FollowAsync(operation, domain, replies);
+            PrintWith(domain, [.. replies.SelectMany(one => one.Reply?.Disks ?? []).Select(xml => new DomainDisk(XElement.Parse(xml)))]);
         }
         catch (Refusal later) when (mayDefer && later is { Code: RefusalCode.Unavailable, IsUnknownRoute: false })
         {
@@ -108,7 +111,8 @@ static class LibvirtVerbs
     static string Excerpt(DomainXml domain) => new XElement(
         "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
         new XElement("metadata", domain.Root.Elements("metadata").Elements()
-            .Where(entry => entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal))),
+            .Where(entry => entry.Name == PortableXml.Mark
+                || entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal))),
         domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
             new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
         new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);
@@ -120,26 +124,31 @@ static class LibvirtVerbs
         ?? host.Find(HostDomains.First) ?? host.Home;
 
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
-    /// <returns>The disk elements that replace those of a saved domain.</returns>
-    static async Task<IReadOnlyList<string>> CallAsync(
+    /// <returns>The node's address, and its reply unless it was not needed.</returns>
+    static async Task<(string Url, LibvirtReply? Reply)> CallAsync(
         ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan timeout,
         CancellationToken stop)
     {
         var request = new LibvirtHookRequest(operation, Excerpt(domain));
         var isNeeded = operation != "release" && layers.Any(NeedsNode);
+        var address = owner?.Url ?? CommonOptions.UrlOf(parsed, url);
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay, stop))
         {
             try
             {
-                await using var node = TokenClient.OfUser(
-                    owner?.Url ?? CommonOptions.UrlOf(parsed, url), TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
-                return (await node.HookAsync(request)).Disks ?? [];
+                await using var node = TokenClient.OfUser(address, TimeSpan.FromSeconds(operation == "release" ? 30 : 120));
+                return (address, await node.HookAsync(request));
             }
             catch (Refusal refused) when (!isNeeded
                 && (operation == "release" || refused.Code is RefusalCode.Unavailable or RefusalCode.Unsupported))
             {
                 // The node detects a stopped guest by itself, and a guest with manually activated disks can start without the node.
-                return [];
+                return (address, null);
+            }
+            catch (Refusal refused) when (operation == "prepare" && refused.Code is RefusalCode.Conflict or RefusalCode.NotFound)
+            {
+                await DefinitionHook.RepublishAsync(address, domain);
+                throw;
             }
             catch (Refusal later) when (later is { Code: RefusalCode.Unavailable, IsUnknownRoute: false })
             {

@@ -75,6 +75,7 @@ static class NodeHost
             return 0;
         }
         var attached = HostDomains.Read().Of(options);
+        options.OtherNodes = () => HostDomains.Read().Beside(options).Select(other => other.Url);
         var listener = new Lazy<Socket>(() => Listen(options.Listen));
         try
         {

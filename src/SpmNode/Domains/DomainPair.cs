@@ -1,6 +1,7 @@
 using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Disks;
+using OvirtSpm.SpmNode.GuestCommands;
 
 namespace OvirtSpm.SpmNode.Domains;
 
@@ -13,6 +14,10 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
     /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
+        if (await DefinitionMove.TryRunAsync(from, to, volume) is { } definition)
+        {
+            return definition;
+        }
         await RequireProtectionAsync(volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
         var moved = await AcrossFailoversAsync(async () =>

@@ -53,6 +53,10 @@ sealed partial class HostDomains
     /// <returns>The domain of a starting node, or null if the node is not behind a gateway.</returns>
     public HostDomain? Of(NodeOptions node) => HasGateway ? All.FirstOrDefault(domain => domain.Options.State == node.State) : null;
 
+    /// <summary>The other shared domains on a node's host.</summary>
+    public IEnumerable<HostDomain> Beside(NodeOptions node) =>
+        Of(node) is { } own ? All.Where(other => other.Name != own.Name && other.UnitFile is null) : [];
+
     static HostDomain Load(string name)
     {
         try

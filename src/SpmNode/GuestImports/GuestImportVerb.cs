@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 
 namespace OvirtSpm.SpmNode.GuestImports;
 
@@ -26,6 +27,7 @@ static class GuestImportVerb
             var (import, asJson) = (new GuestImport(node, domain, stop), parsed.GetValue(json));
             var disks = await TerminalProgress.RunAsync("importing", asJson, import.RunAsync);
             import.Notes.ForEach(note => Console.Error.WriteLine($"spm: {PlainText.Line(note)}"));
+            await DefinitionVerbs.TryRegisterAsync(node, $"{domain.Uuid}");
             var lines = disks
                 .Select(disk => $"{disk.Target} is now the disk '{disk.Alias}'{(disk.From is { } old ? $"; {old} was kept" : "")}")
                 .DefaultIfEmpty($"domain '{domain.Name}' has no local disks to import");

@@ -41,7 +41,7 @@ sealed class DiskReplacement(ImageWork work)
     VolumeSlot Check(VolumeInfo volume)
     {
         DiskProtection.Check(volume, What);
-        var slot = LiveMarks.Unmarked(volume, What).Slot;
+        var slot = LiveMarks.Unmarked(GuestVolumeRules.Disk(volume), What).Slot;
         var problem = slot is null ? "its metadata is not valid. Delete it, then restore the backup"
             : slot.Role == VolumeRole.Shared ? "it is a template"
             : !volume.Tags.IsUsable || volume.Tags.MovedFrom is not null || work.IsInUse(volume) ? "another operation on it is incomplete"

@@ -7,7 +7,7 @@ static class GuestDisk
     /// <exception cref="Refusal">The volume cannot be used with this access mode.</exception>
     public static VolumeInfo Usable(VolumeInfo volume, bool readOnly, IEnumerable<VolumeInfo> all)
     {
-        if (!volume.IsUsable || !readOnly && volume.Has(VolumeProblemKind.MergeLeftover))
+        if (!GuestVolumeRules.Disk(volume).IsUsable || !readOnly && volume.Has(VolumeProblemKind.MergeLeftover))
         {
             throw Refusal.Conflict($"volume {volume.Name} cannot be used: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
@@ -42,7 +42,8 @@ static class GuestDisk
         }
         return ImageChain.Of(volume, find) switch
         {
-            ImageChain.Whole whole => [.. whole.Volumes.Select(layer => LiveMarks.Unmarked(layer, "cannot be used"))],
+            ImageChain.Whole whole =>
+                [.. whole.Volumes.Select(layer => LiveMarks.Unmarked(GuestVolumeRules.Disk(layer), "cannot be used"))],
             ImageChain.Broken broken => throw Refusal.Conflict($"volume {volume.Name} cannot be used: {broken.Text}."),
             _ => throw new InvalidOperationException("a closed set of chains"),
         };

@@ -67,7 +67,7 @@ abstract record ImageOrigin
         var chain = work.Chain(ImageWork.Alone(Usable(volume, otherwise, isKept), otherwise));
         foreach (var layer in chain)
         {
-            Usable(layer, $"is a backing volume of {volume.Name} and cannot be read", isKept);
+            Usable(GuestVolumeRules.Disk(layer), $"is a backing volume of {volume.Name} and cannot be read", isKept);
         }
         return chain;
     }

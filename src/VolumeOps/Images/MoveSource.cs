@@ -122,6 +122,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
     {
         ImageWork.NotFlat(leaf, "cannot be moved");
         var chain = SnapshotList.WithoutTemplate(work.Chain(ImageWork.Usable(leaf, "cannot be moved")));
+        chain.ForEach(layer => GuestVolumeRules.Disk(layer));
         foreach (var (layer, above) in chain.Zip(chain.Prepend(null)))
         {
             // A half-merged volume cannot move, because its tags are not copied.

@@ -81,7 +81,7 @@ static class SnapshotList
     /// <summary>Requires that the volume is the top of a usable chain, and not a template.</summary>
     public static VolumeInfo Top(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string what)
     {
-        foreach (var layer in ChainOf(ImageWork.Usable(disk, what), all).Skip(1))
+        foreach (var layer in ChainOf(ImageWork.Usable(GuestVolumeRules.Disk(disk), what), all).Skip(1))
         {
             ImageWork.Usable(layer, $"is a backing volume of {disk.Name}, which {what}");
         }

@@ -50,6 +50,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         async Task<TReply> AnswerAsync()
         {
             await (isUrgent || request.OnlyReads ? parts : Full).Drift.BeforeAsync(request);
+            GuestVolumeRules.Before(request, parts.Work);
             await DomainRules.BeforeAsync(request, parts.Work, area, clock);
             await ImpliedNames.StoreAsync(request, parts.Work);
             return await parts.Handlers.AnswerAsync(request, progress, stop);
@@ -120,6 +121,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) =>
                 Describe(await Claims.RunAsync(() => live.PullAsync(asked, progress))))
             .On((RefreshVolumeRequest asked) => Task.FromResult(Describe(ImageResize.CheckPlanned(work, asked))))
+            .On<GuestVolumeRequest, VolumeReply>(ChangeGuestVolumeAsync)
             .On<LiveStep, LiveStepReply>(live.StepAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => export.MeasureAsync(asked.Volume, stop))
             .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))
@@ -182,6 +184,19 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
                         : new DiskReplacement(parts.Work).RunAsync(request, standby => CreateAsync(standby, id, origin, progress, stop)));
                 })),
             CreatedBefore);
+
+    async Task<VolumeReply> ChangeGuestVolumeAsync(GuestVolumeRequest asked)
+    {
+        if (asked.Name is not null)
+        {
+            return await CreateOnceAsync(GuestVolumeRules.Creation(asked), null, null, CancellationToken.None);
+        }
+        var volume = Known(asked.Volume) is { } found && found.Guest == asked.Guest ? found
+            : throw Refusal.NotFound($"guest {asked.Guest} has no volume {asked.Volume}.");
+        // H9: a new raw disk could otherwise read the TPM's keys from the freed extents.
+        await parts.Handlers.AnswerAsync(new DeleteVolumeRequest(volume.Volume, Wipe: true), null, CancellationToken.None);
+        return volume;
+    }
 
     Task<VolumeReply> CreatedBefore(Guid volume) =>
         Task.FromResult(

@@ -40,7 +40,8 @@ public sealed class GuestImportTests
             qemu-io -r /run/guest/top -c 'read -P 2 1M 1M' -c 'read -P 0 2M 1M'
             {Verify("vm-vda", 1, 2, 4)}; {Verify("vm-vdb", 3)}; {Verify("vm-vdc", 1, 0)}
             """));
-        Assert.Equal(["vm-vda", "vm-vdb", "vm-vdc"], (await a.GetAsync<VolumeReply[]>("volumes")).Select(volume => volume.Alias).Order());
+        Assert.Equal(["vm-vda", "vm-vdb", "vm-vdc", "vm.guest"],
+            (await a.GetAsync<VolumeReply[]>("volumes")).Select(volume => volume.Alias).Order());
     }
 
     static async Task SaveAsync(LibvirtHost a, LibvirtHost b)

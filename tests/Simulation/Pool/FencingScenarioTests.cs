@@ -90,6 +90,22 @@ public sealed class FencingScenarioTests
         world.RunUntil(IsFull, Seconds(3), "a full term");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void H3_only_a_host_that_is_off_is_fenced_before_its_host_id_expires(bool isOff)
+    {
+        world.HidesPowerState = !isOff;
+        victim.Reset();
+        world.RunFor(Seconds(9));
+        Assert.NotNull(Activate());
+        world.RunFor(Seconds(43));
+        Assert.Equal(isOff, Activate() is null);
+        world.RunFor(Seconds(60));
+        Assert.Null(Activate());
+        Assert.Equal(["off", "on"], world.AgentActions);
+    }
+
     private Refusal? Activate() => Try(world, world.Leader!, () => world.Leader!.ActivateAsync(Disk));
 
     private void LoseVictim()

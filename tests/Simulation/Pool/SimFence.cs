@@ -18,6 +18,8 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
 
     public Task CheckAsync(HostRecord host) => Task.CompletedTask;
 
+    public Task<bool> IsOffAsync(HostRecord host) => Task.FromResult(world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState);
+
     public Task<HostSign> ProbeAsync(HostRecord host)
     {
         var target = world.Hosts[host.Host - 1];

@@ -30,6 +30,7 @@ public sealed class PoolRequestTests
         new FenceHostRequest(Force: true) { Host = Odd }, new ForgetHostRequest(Odd), new TrimRequest(1, 80),
         new ResizeDevicesRequest(), new DrainDeviceRequest(Odd, true), new RemoveDeviceRequest(Odd), new DeviceViewRequest("pv", Odd),
         new VolumeChange.Pull(Odd) { Volume = Odd }, new VolumeChange.Protect(false) { Volume = Odd }, new DeleteLeaseRequest("a.b"),
+        new GuestVolumeRequest(layer.Volume, layer.Disk, Odd),
         new GetDomainRequest(), new CheckDomainRequest(), new ListLeasesRequest(), new ShowLeasesRequest(), new CreateLeaseRequest("a.b", Id), new RebuildLeasesRequest(),
         new ListGrantsRequest(), new AuthorityRequest(), new AddGrantRequest(Odd, "viewer", new string('A', 64), new DateTimeOffset(2027, 1, 31, 8, 0, 0, TimeSpan.Zero), "anybody"),
         new RemoveGrantRequest(Odd), new RemoveGrantRequest(Odd, "mover"),

@@ -127,6 +127,12 @@ public sealed class RouteRoleTests
         Admin POST /v1/libvirt/imports
         Admin POST /v1/libvirt/moves
         Admin POST /v1/libvirt/paths
+        Viewer GET /v1/definitions
+        Member POST /v1/guest-volumes
+        Admin PUT /v1/definitions/{guest}
+        Admin DELETE /v1/definitions/{guest}
+        Admin POST /v1/definitions/{guest}/start
+        Admin PUT /v1/definition-steps
         """;
 
     [Fact]

@@ -5,8 +5,16 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.SpmNode.Tests.Api;
 
 /// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
-sealed class ScriptedAttachments : IAttachments, ILibvirtGuests
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions
 {
+    static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
+
+    public Task<IReadOnlyList<DefinitionReply>> ListAsync() => Task.FromResult<IReadOnlyList<DefinitionReply>>([registered]);
+
+    public Task<DefinitionReply> StartAsync(string guest) => Task.FromResult(registered);
+
+    public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply(registered));
+
     public Task<AttachmentReply> AttachAsync(string disk, AttachRequest request) => GetAsync(disk);
 
     public Task<AttachmentReply> GetAsync(string disk) => Task.FromResult(

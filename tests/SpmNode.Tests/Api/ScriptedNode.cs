@@ -51,6 +51,8 @@ sealed class ScriptedNode : INodeService
 
     public ILibvirtGuests Libvirt { get; } = new ScriptedAttachments();
 
+    public IGuestDefinitions Definitions { get; } = new ScriptedAttachments();
+
     public NotedEvents Noted { get; } = new();
 
     IPoolHistory INodeService.History => Noted;
@@ -100,7 +102,7 @@ sealed class ScriptedNode : INodeService
         GetVolumeRequest asked => Found ?? Volumes().FirstOrDefault(one => one.Volume == asked.Volume && one != Volume)
             ?? throw Refusal.NotFound($"no volume '{asked.Volume}'."),
         CreateVolumeRequest asked => Volume with { Volume = asked.Volume },
-        RefreshVolumeRequest => Volume,
+        RefreshVolumeRequest or GuestVolumeRequest => Volume,
         ExtendVolumeRequest asked => Extend(asked),
         VolumeChange asked => Volume with { Volume = asked.Volume, Description = asked.ToString() },
         DeleteVolumeRequest asked => new DeleteVolumeReply(asked.Volume, 1, 2),

@@ -85,6 +85,19 @@ public sealed class FenceAgentsTests : IDisposable
         Assert.Contains("was killed", (await Assert.ThrowsAsync<Refusal>(() => switching)).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_default_file_covers_the_hosts_without_a_file_and_gets_their_names()
+    {
+        var (agents, folder) = (Configure("note $(cat)", "sbd=trusted\n"), Path.Combine(scripts.Folder, "fence"));
+        Assert.False(agents.Has("c"));
+        File.Copy($"{folder}/b", $"{folder}/default");
+        Assert.True(agents.Has("c") && await agents.IsOnAsync("c") && await agents.IsOnAsync("b"));
+        Assert.Equal(["sbd=trusted port=c action=status", "sbd=trusted action=status"], scripts.Noted);
+        Assert.Equal(["b"], agents.Hosts);
+        await File.AppendAllTextAsync($"{folder}/default", "Plug=3\n");
+        Assert.Contains("sets the port itself", (await Assert.ThrowsAsync<Refusal>(() => agents.SwitchAsync("c", on: false))).Message);
+    }
+
     FenceAgents Configure(string script, string options, Encoding? encoding = null, TimeProvider? clock = null)
     {
         var (agent, folder) = (scripts.Add("agent", script), Directory.CreateDirectory(Path.Combine(scripts.Folder, "fence")).FullName);

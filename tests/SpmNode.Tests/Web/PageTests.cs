@@ -27,6 +27,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#warnings li").First).ToContainTextAsync("Urgentmpatha: 4 of 4 paths failed (sdb, sdc)hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteno watchdog");
         await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync("web-1storage errorhostca write failed");
+        await Expect(page.Locator("#stopped tbody tr")).ToHaveTextAsync("legacystoppeda");
     }
 
     [Fact]

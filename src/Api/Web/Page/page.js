@@ -5,12 +5,14 @@ import { drawHosts } from './hosts.js';
 import { ask, follow, Refused } from './node.js';
 import { drawEvents, drawGuests, drawSpace, drawTasks, drawVerdict, showLost } from './parts.js';
 import { pool, take } from './pool.js';
+import { followStopped } from './stopped.js';
 import { show, takeVolumes } from './volumes.js';
 
 // Each drawing function, with the kinds of rows that make it redraw.
 const parts = [
   [drawVerdict, ['node', 'warnings', 'hosts', 'guests', 'disks', 'space', 'volumes']],
   [drawGuests, ['guests', 'disks', 'volumes']],
+  [() => followStopped(pool.guests), ['guests']],
   [drawSpace, ['space']],
   [drawFreeSpace, ['space', 'history']],
   [drawLatency, ['latency']],

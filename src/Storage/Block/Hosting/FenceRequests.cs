@@ -17,7 +17,7 @@ sealed class FenceRequests(
     {
         // The SPM decides. This only saves it a request for every conflict with a healthy host.
         if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen
-            || clock.GetElapsedTime(0) - seen.Since <= membership.Timing.Expiry
+            || clock.GetElapsedTime(0) - seen.Since <= LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout)
             || !(await ActivationMaps.ReadAllAsync(domain)).Of(host).Active().Any())
         {
             return false;

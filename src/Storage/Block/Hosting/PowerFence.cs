@@ -44,6 +44,19 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         }
     }
 
+    public async Task<bool> IsOffAsync(HostRecord host)
+    {
+        try
+        {
+            return !await agents.IsOnAsync(host.Name);
+        }
+        catch (Refusal)
+        {
+            // The attempt after the full wait reports the agent's error.
+            return false;
+        }
+    }
+
     public async Task FenceAsync(HostRecord host)
     {
         await agents.SwitchAsync(host.Name, on: false);

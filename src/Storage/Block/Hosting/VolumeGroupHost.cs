@@ -43,7 +43,10 @@ sealed class VolumeGroupHost(
 
     public PoolCounters Counters => counters;
 
-    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains) { Claims = Claims };
+    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains)
+    {
+        Claims = Claims, GuestVolumes = new LunGuestVolumes(domain, membership, maps, clock),
+    };
 
     public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
         .On((DeviceViewRequest asked) => ViewAsync(null, asked))

@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.VolumeOps.Live;
@@ -12,6 +13,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     public bool IsRestored => activator.Restorer.HasRestored;
 
     public bool AreFiles => false;
+
+    public required IGuestVolumes GuestVolumes { get; init; }
 
     public Task HoldWritesAsync(Guid volume) => activator.Modes.StandByAsync(volume, holdsReads: false);
 

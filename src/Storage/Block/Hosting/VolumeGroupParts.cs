@@ -33,6 +33,7 @@ static class VolumeGroupParts
         var mapped = dataPath.Maps;
         var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
         var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
+        var power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members);
         var fences = new FenceRequests(
             domain, membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
@@ -73,7 +74,7 @@ static class VolumeGroupParts
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
-            Paths = paths, Power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members), Claims = new(fences.TryAsync),
+            Paths = paths, Power = power, Claims = new(fences.TryAsync) { CanFence = power.Covers },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
             Resolve = new AliasLookup(domain, node.Leader, new(AliasLookup.Limit, node.Peers.Members, options.InsecureListen)).ResolveAsync,
         };

@@ -88,8 +88,11 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     async Task RefuseUnlessSilentAsync(KnownHost host, IHostFence fence)
     {
         var keeper = membership.Keeper!;
-        if (host.State is HostState.Free or HostState.Unreadable || keeper.SteadyFor <= LeaseTiming.ExpiryOf(Timeout(host))
-            || Now - host.View.Since <= LeaseTiming.ExpiryOf(Timeout(host)))
+        bool IsSilentFor(TimeSpan time) =>
+            host.State is not (HostState.Free or HostState.Unreadable) && keeper.SteadyFor > time && Now - host.View.Since > time;
+        // H3: the wait for the expiry spares running guests, and a host that is off has none.
+        if (!IsSilentFor(LeaseTiming.ExpiryOf(Timeout(host)))
+            && !(IsSilentFor(LeaseTiming.CloneWatchTime(Timeout(host))) && await fence.IsOffAsync(host.Record!)))
         {
             throw Refusal.Conflict($"{host} is not fenced: its host id was not seen to expire while the SPM's storage was working.");
         }
@@ -124,7 +127,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
 
     async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence)
     {
-        // R39: read the map before the power-off, so that every boot found in it has ended afterwards.
+        // R39, H1: read the map before the power-off, so that every boot found in it has ended afterwards.
         var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
         var boots = map.ForeignOwners(default).Where(owner => owner.MachineId == record.MachineId).Select(owner => owner.BootId)
             .Append(record.BootId).Distinct().Select(boot => new FencedBoot(host.Id, boot).Tag).ToList();

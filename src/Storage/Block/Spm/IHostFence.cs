@@ -24,6 +24,9 @@ interface IHostFence
 
     Task<HostSign> ProbeAsync(HostRecord host);
 
+    /// <summary>Whether the agent reports that the host has no power; false if it cannot tell.</summary>
+    Task<bool> IsOffAsync(HostRecord host);
+
     /// <summary>Returns when no write of the host's current boot can be issued any more.</summary>
     /// <exception cref="Refusal">The fencing could not be confirmed.</exception>
     Task FenceAsync(HostRecord host);

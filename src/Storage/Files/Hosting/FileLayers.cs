@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux;
 
@@ -11,6 +12,8 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
     public bool IsRestored => true;
 
     public bool AreFiles => true;
+
+    public IGuestVolumes GuestVolumes { get; } = new FileGuestVolumes(domain);
 
     public Task HoldWritesAsync(Guid volume) => throw new InvalidOperationException("writes to files cannot be held");
 

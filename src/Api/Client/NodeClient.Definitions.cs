@@ -1,0 +1,33 @@
+namespace OvirtSpm.Api.Client;
+
+// The registered guests. Except for the list, any shared domain's node on the guest's host serves these requests.
+sealed partial class NodeClient
+{
+    /// <returns>An empty list from an earlier release.</returns>
+    public async Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync()
+    {
+        try
+        {
+            return await SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, "v1/definitions");
+        }
+        catch (Refusal older) when (older.IsUnknownRoute)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Stores a guest's definition, NVRAM and TPM state in the pool. The call is idempotent.</summary>
+    /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>
+    public Task<DefinitionReply> RegisterGuestAsync(string guest, string? xml = null) =>
+        SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml));
+
+    public Task<DefinitionReply> UnregisterGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest));
+
+    public Task<DefinitionReply> StartGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/start");
+
+    public Task<DefinitionStepReply> StepAsync(DefinitionStep step) =>
+        SendAsync<DefinitionStepReply>(HttpMethod.Put, "v1/definition-steps", step, once: true);
+
+    static string Definition(string guest) => guest.Trim() is { Length: > 0 } name and not ("." or "..")
+        ? "v1/definitions/" + Uri.EscapeDataString(name) : throw Refusal.Invalid($"'{guest}' is not the name of a guest.");
+}

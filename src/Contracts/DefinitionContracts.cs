@@ -1,0 +1,102 @@
+namespace OvirtSpm.Contracts;
+
+/// <summary>A libvirt guest whose definition and firmware state are stored in the domain.</summary>
+/// <param name="Volume">Its guest volume.</param>
+/// <param name="State">
+/// <c>running</c>, <c>stopped</c>, <c>interrupted</c> (its host failed while it ran), <c>moving</c> or <c>damaged</c>.
+/// </param>
+/// <param name="Host">The host that runs it, or ran it last.</param>
+/// <param name="Revision">Changes with the definition.</param>
+/// <param name="Disks">The image UUIDs of its writable disks.</param>
+public sealed record DefinitionReply(
+    string Name, Guid Uuid, string Volume, string State, string? Host, string? Revision, IReadOnlyList<string> Disks)
+{
+    public const string Running = "running", Stopped = "stopped", Interrupted = "interrupted", Moving = "moving", Damaged = "damaged";
+
+    /// <summary>What the user should know about the request's result.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+}
+
+/// <summary>Stores a guest in the domain of its first disk, or updates its definition.</summary>
+/// <param name="Xml">The definition; by default, that of libvirt on the node's host.</param>
+public sealed record RegisterGuestRequest(string? Xml = null);
+
+/// <summary>Creates or deletes a guest volume. Only nodes send this request.</summary>
+/// <param name="Name">The guest's name; null deletes the volume.</param>
+public sealed record GuestVolumeRequest(Guid Volume, Guid Guest, string? Name) : IPoolRequest<VolumeReply>;
+
+public enum DefinitionAction
+{
+    /// <summary>Describes the guest if it is registered, and publishes its XML.</summary>
+    Find,
+    Register,
+    Unregister,
+
+    /// <summary>Defines the guest in this host's libvirt.</summary>
+    Define,
+
+    /// <summary>Stores the guest's disk element with the given target, or removes it.</summary>
+    SetDisk,
+
+    /// <summary>The guest has its disks and is about to boot here.</summary>
+    Begin,
+
+    /// <summary>The guest is about to migrate here.</summary>
+    Arrive,
+
+    /// <summary>The guest's QEMU has exited, and its disks are still attached.</summary>
+    End,
+
+    /// <summary>Lists the guests that have one of the given disks.</summary>
+    Owners,
+
+    /// <summary>Returns the guest's archive for a backup.</summary>
+    Export,
+
+    /// <summary>Fails unless a guest with this XML's name and UUID could be restored.</summary>
+    CheckVacancy,
+
+    /// <summary>Registers the guest in an archive.</summary>
+    Restore,
+
+    /// <summary>Resolves the disk elements that belong to this domain.</summary>
+    Sources,
+
+    /// <summary>Reports how the guest uses this domain's disks on this host.</summary>
+    Use,
+
+    /// <summary>Freezes the guest volume for a move, and returns its record.</summary>
+    Leave,
+
+    /// <summary>Undoes <see cref="Leave"/>.</summary>
+    Stay,
+
+    /// <summary>Stores the record of a guest volume that is moving here.</summary>
+    Receive,
+
+    /// <summary>Deletes a guest volume that has moved.</summary>
+    Drop,
+}
+
+/// <summary>A request about a registered guest from the hook, a command or another domain's node on the same host.</summary>
+/// <param name="Guest">The guest's name or UUID.</param>
+/// <param name="Data">An archive or a record.</param>
+/// <param name="Names">A disk's target, or image UUIDs.</param>
+/// <param name="Direct">The node must not pass the request to another domain.</param>
+public sealed record DefinitionStep(
+    DefinitionAction Action, string Guest, string? Xml = null, byte[]? Data = null, IReadOnlyList<string>? Names = null,
+    bool Direct = false);
+
+public sealed record DefinitionStepReply(
+    DefinitionReply? Guest = null, byte[]? Data = null, IReadOnlyList<string>? Names = null, IReadOnlyList<DiskSourceReply>? Disks = null,
+    DiskUseReply? Use = null);
+
+/// <param name="Portable">The disk element that names the disk by its image UUID.</param>
+/// <param name="Local">The disk element with this host's paths.</param>
+/// <param name="Writer">Another host that has the disk active for writing, if the request named a guest.</param>
+public sealed record DiskSourceReply(string Target, string Portable, string Local, string? Writer = null);
+
+/// <param name="Writes">This host is the writer of the guest's disks.</param>
+/// <param name="Runs">The guest's CPUs are running.</param>
+/// <param name="Leaves">The guest is migrating to another host.</param>
+public sealed record DiskUseReply(bool Writes, bool Runs, bool Leaves);

@@ -1,0 +1,134 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <param name="Record">Null if neither half is valid.</param>
+sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
+{
+    public Guid Uuid => Volume.Slot.Guest()!.Value;
+
+    public string Name => GuestLabel.NameOf(Volume);
+
+    /// <summary>The name as a word of a command.</summary>
+    public string Word => QemuDisk.Word(Name);
+
+    /// <exception cref="Refusal">H7: the guest must not start, because libvirt would silently give it a new TPM.</exception>
+    public GuestRecord Valid => Record switch
+    {
+        null => throw Refusal.Damaged($"the stored definition of guest '{Name}' is damaged or incomplete. Run 'spm guest register {Word}' "
+            + "on the host that ran it last, or unregister it and restore it from a backup."),
+        { IsMoving: true } => throw Refusal.Conflict($"the definition of guest '{Name}' is moving to another domain. If that move was "
+            + $"interrupted, repeat it for volume {Volume.Name}."),
+        _ => Record,
+    };
+
+    public DomainXml Definition => DomainXml.Parse(Valid.Xml);
+
+    public DefinitionReply Describe() => new(
+        Name, Uuid, Volume.Name,
+        Record switch
+        {
+            null => DefinitionReply.Damaged,
+            { IsMoving: true } => DefinitionReply.Moving,
+            _ => Record.IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped,
+        },
+        Record?.Host, Record?.Revision,
+        Record is null ? [] : [.. PortableXml.WritableDisks(DomainXml.Parse(Record.Xml)).Select(disk => $"{PortableXml.ImageOf(disk)}")]);
+}
+
+/// <summary>The guest volumes of this domain.</summary>
+sealed class DefinitionStore(AttachmentService disks)
+{
+    static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
+
+    readonly LiveHost host = disks.Host;
+    readonly ConcurrentDictionary<Guid, RegisteredGuest> seen = [];
+
+    /// <summary>The guests as they were last read or written.</summary>
+    public IEnumerable<RegisteredGuest> Seen => seen.Values;
+
+    public static IEnumerable<VolumeInfo> In(IEnumerable<VolumeInfo> all) =>
+        all.Where(volume => volume.Slot.Guest() is not null && volume.Tags.IsUsable);
+
+    /// <param name="guest">A name or UUID.</param>
+    public async Task<RegisteredGuest?> FindAsync(string guest) => In(await host.Volumes.ReadAsync())
+        .FirstOrDefault(one => GuestLabel.NameOf(one) == guest || Guid.TryParse(guest, out var uuid) && one.Slot.Guest() == uuid)
+        is { } volume ? await ReadAsync(volume) : null;
+
+    public async Task<List<RegisteredGuest>> ReadAllAsync(IReadOnlyList<VolumeInfo> all)
+    {
+        List<RegisteredGuest> found = [];
+        foreach (var volume in In(all).UnionBy(Seen.Select(guest => guest.Volume), volume => volume.Uuid))
+        {
+            try
+            {
+                found.Add(await ReadAsync(volume));
+            }
+            catch (Exception gone) when (gone is Refusal { Code: RefusalCode.NotFound }
+                || gone is IOException && all.All(other => other.Uuid != volume.Uuid))
+            {
+                seen.TryRemove(volume.Uuid, out _);
+            }
+        }
+        return found;
+    }
+
+    /// <param name="change">Runs while this host has the volume to itself. It returns the new record, or null to write nothing.</param>
+    public async Task<RegisteredGuest> ChangeAsync(RegisteredGuest guest, Func<RegisteredGuest, Task<GuestRecord?>> change)
+    {
+        // Hosts that collide wait for different times.
+        for (var began = host.Clock.GetTimestamp(); ; await host.PauseAsync(TimeSpan.FromMilliseconds(50 + 7 * (host.Id % 32))))
+        {
+            disks.RefuseUnready(needsHostId: true);
+            var hasVolume = false;
+            try
+            {
+                return await host.Volumes.GuestVolumes.ChangeAsync(guest.Volume, async table =>
+                {
+                    hasVolume = true;
+                    var now = guest with { Record = await GuestRecord.ReadAsync(table) };
+                    if (await change(now) is { } next && next != now.Record)
+                    {
+                        // R12: slow storage may have delayed this call past the deadline.
+                        disks.RefuseUnready(needsHostId: true);
+                        now = now with { Record = next with { Sequence = (now.Record?.Sequence ?? 0) + 1 } };
+                        await now.Record!.WriteAsync(table);
+                    }
+                    return seen[guest.Volume.Uuid] = now;
+                });
+            }
+            catch (Refusal busy) when (!hasVolume && busy.Code == RefusalCode.Conflict && host.Clock.GetElapsedTime(began) < BusyTimeout)
+            {
+                // Another host holds the volume only for one read and one write.
+            }
+        }
+    }
+
+    public Task<RegisteredGuest> ChangeAsync(RegisteredGuest guest, Func<RegisteredGuest, GuestRecord?> change) =>
+        ChangeAsync(guest, now => Task.FromResult(change(now)));
+
+    /// <summary>R41: an earlier release would ignore H6 to H9.</summary>
+    public Task RequireSupportAsync(string name) => ReleaseGate.RequireAsync(
+        host.Membership.ControlArea, $"guest '{name}' was not registered", host.Clock, member => member.KeepsGuests);
+
+    public async Task<RegisteredGuest> CreateAsync(DomainXml guest)
+    {
+        await RequireSupportAsync(guest.Name);
+        await host.AwaitSpmAsync();
+        await host.Spm().AskAsync(new GuestVolumeRequest(Guid.NewGuid(), guest.Uuid, guest.Name));
+        return await FindAsync($"{guest.Uuid}") ?? throw Refusal.Conflict($"guest '{guest.Name}' was unregistered in the meantime.");
+    }
+
+    public async Task DeleteAsync(RegisteredGuest guest)
+    {
+        await host.AwaitSpmAsync();
+        await host.Spm().AskAsync(new GuestVolumeRequest(guest.Volume.Uuid, guest.Uuid, Name: null));
+        seen.TryRemove(guest.Volume.Uuid, out _);
+    }
+
+    async Task<RegisteredGuest> ReadAsync(VolumeInfo volume) =>
+        seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
+}

@@ -1,0 +1,137 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>The loops that publish each guest's XML on this host, and save the firmware state of those that run here.</summary>
+sealed class DefinitionUpkeep(
+    AttachmentService disks, DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local,
+    GuestFolder folder)
+{
+    const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
+
+    static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
+
+    readonly LiveHost host = disks.Host;
+    readonly ConcurrentDictionary<(Guid Volume, string What), string> problems = [];
+
+    public IEnumerable<WarningReply> Warnings => problems.Where(one => store.Seen.Any(guest => guest.Volume.Uuid == one.Key.Volume))
+        .Select(one => new WarningReply(one.Key.What == Edits ? WarningReply.Note : WarningReply.Bad, one.Value));
+
+    string Heading => $"<!-- Generated from storage domain {host.Membership.ControlArea.Uuid}. To change it, register a copy. -->\n";
+
+    public static string EditAdvice(RegisteredGuest guest) =>
+        $"other hosts would start it without this host's changes. Save them with 'spm guest register {guest.Word}'";
+
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
+        RepeatAsync(PublishAllAsync, PublishEvery, stop), RepeatAsync(SaveAllAsync, Tick, stop),
+        RepeatAsync(CheckEditsAsync, 5 * Tick, stop));
+
+    /// <summary>H5: if the XML cannot be rendered, the previous file stays.</summary>
+    public Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all = null) => TryAsync(guest, Publishing, async () =>
+    {
+        PortabilityCheck.RequireName(guest.Name);
+        folder.Write($"{guest.Name}.xml", $"{Heading}{(await sources.RenderAsync(guest.Definition, guest.Valid.Revision, all)).Root}\n");
+    });
+
+    /// <summary>H5: Pacemaker takes a missing file for a stopped guest, so the file stays while the guest runs.</summary>
+    public async Task WithdrawAsync(string name)
+    {
+        if (PortabilityCheck.IsName(name) && folder.Read($"{name}.xml")?.StartsWith(Heading, StringComparison.Ordinal) == true
+            && await locator.FindAsync(name) is null && !folder.HasProcess(name))
+        {
+            folder.Delete($"{name}.xml");
+        }
+    }
+
+    async Task PublishAllAsync()
+    {
+        if (!folder.HasLibvirt && !folder.Published.Any() && !store.Seen.Any())
+        {
+            // Reading all slots is not free, and this host has no use for the files.
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        var guests = await store.ReadAllAsync(all);
+        foreach (var guest in guests)
+        {
+            await PublishAsync(guest, all);
+        }
+        foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
+        {
+            await WithdrawAsync(name);
+        }
+    }
+
+    Task SaveAllAsync() => Task.WhenAll(store.Seen.Where(guest => runs.IsDue(guest.Uuid)).Select(guest => TryAsync(guest, Saving, async () =>
+    {
+        try
+        {
+            await runs.TendAsync(guest);
+        }
+        catch (Exception gone) when (gone is Refusal { Code: RefusalCode.NotFound } or IOException)
+        {
+            // After a move, this tells the other domain's node about the guest.
+            await store.ReadAllAsync(await host.Volumes.ReadAsync());
+            if (await locator.FindAsync(guest.Name) is { Own: not null })
+            {
+                throw;
+            }
+        }
+    })));
+
+    async Task CheckEditsAsync()
+    {
+        foreach (var guest in store.Seen.Where(guest => guest.Record is { IsMoving: false }))
+        {
+            Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
+        }
+    }
+
+    async Task TryAsync(RegisteredGuest guest, string what, Func<Task> job)
+    {
+        try
+        {
+            await job();
+            Report(guest, what, null);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            Report(guest, what, failed.Message.TrimEnd('.'));
+        }
+    }
+
+    void Report(RegisteredGuest guest, string what, string? why)
+    {
+        var (key, text) = ((guest.Volume.Uuid, what), $"guest '{guest.Name}' {what}: {why}");
+        if (why is null)
+        {
+            problems.TryRemove(key, out _);
+        }
+        else if (problems.GetValueOrDefault(key) != text)
+        {
+            host.Log.Warn(problems[key] = text);
+        }
+    }
+
+    async Task RepeatAsync(Func<Task> round, TimeSpan interval, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            var isReady = disks.IsReady;
+            try
+            {
+                // Storage or libvirt may hang, and must not delay the node's exit.
+                await (isReady ? round().WaitAsync(stop) : Task.CompletedTask);
+            }
+            catch (Exception failed)
+            {
+                Defects.Note(failed, "maintaining registered guests");
+                DiagnosticLog.Tasks.Debug($"registered guests cannot be checked now: {failed.Message}");
+            }
+            await Pause.ForAsync(isReady ? interval : Tick, host.Clock, stop);
+        }
+    }
+}

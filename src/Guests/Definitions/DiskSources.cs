@@ -1,0 +1,123 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>Converts a definition's disks between this host's paths and image UUIDs, across all domains of the host.</summary>
+sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDomains others)
+{
+    readonly LiveHost host = disks.Host;
+    readonly DomainEditor editor = new(disks.Host, poolDisks);
+
+    /// <param name="stored">Supplies the disks whose paths have become invalid through a merge or move on another host.</param>
+    public async Task<DomainXml> MakePortableAsync(DomainXml domain, DomainXml? stored = null)
+    {
+        var found = await ResolveAsync(domain);
+        return PortableXml.Edit(domain, copy =>
+        {
+            PortableXml.Clean(copy);
+            foreach (var disk in copy.Disks.Where(MayBeInPool))
+            {
+                disk.Element.ReplaceWith(found.TryGetValue(disk.Target, out var one) ? XElement.Parse(one.Source.Portable)
+                    : new XElement((stored?.Disks.FirstOrDefault(same => same.Target == disk.Target) ?? disk).Element));
+            }
+        });
+    }
+
+    /// <exception cref="Refusal">A disk was not found.</exception>
+    public async Task<DomainXml> RenderAsync(DomainXml portable, string? revision, IReadOnlyList<VolumeInfo>? all = null)
+    {
+        var found = await ResolveAsync(portable, all);
+        return PortableXml.Edit(portable, copy =>
+        {
+            PortableXml.SetRevision(copy, revision);
+            foreach (var disk in copy.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
+            {
+                disk.Element.ReplaceWith(found.TryGetValue(disk.Target, out var one) ? XElement.Parse(one.Source.Local)
+                    : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{PortableXml.AliasOf(disk)}' with image "
+                        + $"{PortableXml.ImageOf(disk)}, is in no domain of this host. Restore it, register the guest without it, or run "
+                        + $"'spm guest unregister {QemuDisk.Word(copy.Name)}'."));
+            }
+        });
+    }
+
+    /// <returns>The disks by target, each with the address of its node; null for this one.</returns>
+    public async Task<Dictionary<string, (DiskSourceReply Source, string? Node)>> ResolveAsync(
+        DomainXml domain, IReadOnlyList<VolumeInfo>? all = null, bool withWriters = false)
+    {
+        if (domain.Disks.CountBy(disk => disk.Target).Any(same => same.Value > 1 || same.Key.Length == 0))
+        {
+            throw Refusal.Invalid($"each disk of domain '{domain.Name}' needs a <target dev='…'/> of its own.");
+        }
+        var found = (await OwnAsync(domain, withWriters, all)).ToDictionary(one => one.Target, one => (one, (string?)null));
+        bool IsComplete() => domain.Disks.Where(MayBeInPool).All(disk => found.ContainsKey(disk.Target));
+        if (!IsComplete())
+        {
+            await others.QueryAsync(new(DefinitionAction.Sources, withWriters ? domain.Name : "", $"{domain.Root}"), (url, reply) =>
+            {
+                reply.Disks?.ToList().ForEach(one => found.TryAdd(one.Target, (one, url)));
+                return IsComplete();
+            });
+        }
+        return found;
+    }
+
+    public async Task<List<DiskSourceReply>> OwnAsync(DomainXml domain, bool withWriters, IReadOnlyList<VolumeInfo>? all = null)
+    {
+        all ??= await host.Volumes.ReadAsync();
+        var (byPath, found) = (poolDisks.Of(domain), new List<DiskSourceReply>());
+        foreach (var disk in domain.Disks)
+        {
+            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, all)
+                : byPath.FirstOrDefault(one => one.Xml == disk && one.Above == 0) is { } own ? DomainDisks.TopOf(own, all) : null;
+            // The copy of an unfinished move is not the disk yet.
+            if (top is { Slot: not null, Tags: { IsUsable: true, MovedFrom: null } } && top.Mark?.Kind != LiveKind.Arrival)
+            {
+                var writer = withWriters && !disk.ReadOnly && await disks.Peers.WriterAsync(top.Uuid) is { } id
+                    ? (await disks.Peers.NameAsync(id)).Called : null;
+                found.Add(new(disk.Target, $"{Portable(disk, top, all)}", $"{editor.Render(disk, top, all)}", writer));
+            }
+        }
+        return found;
+    }
+
+    /// <returns>Null if the guest has no writable disk attached on this host.</returns>
+    public async Task<DiskUseReply?> UseAsync(Guid guest)
+    {
+        var use = OwnUse(guest);
+        await (use is not null ? Task.CompletedTask
+            : others.QueryAsync(new(DefinitionAction.Use, $"{guest}"), (_, reply) => (use = reply.Use) is not null));
+        return use;
+    }
+
+    public DiskUseReply? OwnUse(Guid guest)
+    {
+        var address = LibvirtAddress.Of(guest);
+        var own = disks.List.All.FindAll(one => one.Guest == address && one is { HasEnded: false, State: not AttachmentState.Reader });
+        return own.IsEmpty ? null : new(
+            own.TrueForAll(one => one.State == AttachmentState.Writer),
+            host.Guests.At(address).Watch?.State is { Connected: true, RunStatus: "running" }, own.Exists(one => one.IsLeaving));
+    }
+
+    static bool MayBeInPool(DomainDisk disk) =>
+        PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
+
+    /// <summary>A clone of a snapshot shares its image with the original, so only the alias tells them apart.</summary>
+    static VolumeInfo? Find(DomainDisk disk, Guid image, IReadOnlyList<VolumeInfo> all) =>
+        (disk.Element.Element("source")!.Attribute("branch") is null ? DiskLookup.TryFind(image, all) : null)
+        ?? (VolumeReference.TopsOf(image, all).FindAll(top => top.Alias == PortableXml.AliasOf(disk)) is [var only] ? only : null);
+
+    static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        var (element, id) = (new XElement(disk.Element), DiskLookup.IdOf(top, all));
+        var source = new XElement("source", element.Elements("source").Elements("seclabel"));
+        source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
+        source.SetAttributeValue("alias", top.Alias);
+        source.SetAttributeValue("branch", !disk.ReadOnly && id != top.Slot!.Image ? "yes" : null);
+        element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "mirror").Remove();
+        element.Add(source);
+        return element;
+    }
+}

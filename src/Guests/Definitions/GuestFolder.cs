@@ -1,0 +1,39 @@
+using System.Text;
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>This host's files about registered guests. The nodes of all its domains share them.</summary>
+/// <remarks><code>
+/// NAME.xml        the definition with this host's paths, for Pacemaker
+/// .UUID.run       this host's part in the guest's last run here
+/// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
+/// </code></remarks>
+/// <param name="Root">The prefix of libvirt's paths: empty for the host's services, and a private directory for any other node.</param>
+sealed record GuestFolder(string Location, string Root)
+{
+    public bool HasLibvirt =>
+        Root.Length == 0 && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
+
+    public IEnumerable<string> Published =>
+        Directory.Exists(Location) ? Directory.GetFiles(Location, "*.xml").Select(file => Path.GetFileName(file)[..^4]) : [];
+
+    public string DefinitionOf(string name) => $"{Root}/etc/libvirt/qemu/{name}.xml";
+
+    /// <summary>Whether the guest has a QEMU on this host. libvirt is not asked, because it may be waiting for the hook.</summary>
+    public bool HasProcess(string name) => File.Exists($"{Root}/run/libvirt/qemu/{name}.pid");
+
+    public string? Read(string file) => Path.Combine(Location, file) is var path && File.Exists(path) ? File.ReadAllText(path) : null;
+
+    /// <summary>The files are private, because a definition may contain passwords.</summary>
+    public void Write(string file, string text)
+    {
+        if (Read(file) != text)
+        {
+            Directory.CreateDirectory(Location);
+            FileReplacement.Write(Path.Combine(Location, file), Encoding.UTF8.GetBytes(text), PrivateFile.Mode, replace: true);
+        }
+    }
+
+    public void Delete(string file) => File.Delete(Path.Combine(Location, file));
+}

@@ -1,0 +1,30 @@
+namespace OvirtSpm.Guests.Definitions;
+
+/// <param name="Own">The guest, if this domain has it.</param>
+/// <param name="Node">Otherwise, the address of the node that has it.</param>
+sealed record GuestLocation(DefinitionReply Guest, RegisteredGuest? Own, string? Node)
+{
+    /// <summary>An interrupted move leaves two volumes. A complete copy counts before its source, and that before an empty copy.</summary>
+    public int Rank => Guest.State switch { DefinitionReply.Damaged => 0, DefinitionReply.Moving => 1, _ => 2 };
+
+    public bool IsValid => Rank == 2;
+}
+
+/// <summary>Finds the domain in which a guest is registered.</summary>
+sealed class GuestLocator(DefinitionStore store, OtherDomains others)
+{
+    /// <param name="isDirect">Search only this domain.</param>
+    public async Task<GuestLocation?> FindAsync(string guest, bool isDirect = false)
+    {
+        var best = await store.FindAsync(guest) is { } own ? new GuestLocation(own.Describe(), own, null) : null;
+        if (!isDirect && best is not { IsValid: true })
+        {
+            await others.QueryAsync(new(DefinitionAction.Find, guest), (url, reply) =>
+            {
+                best = new[] { best, reply.Guest is null ? null : new(reply.Guest, null, url) }.MaxBy(one => one?.Rank);
+                return best is { IsValid: true };
+            });
+        }
+        return best;
+    }
+}

@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Guests.Libvirt;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>The copies of registered definitions in this host's libvirt.</summary>
+sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
+{
+    readonly ConcurrentDictionary<Guid, (DateTime Written, string Revision, bool IsEdited)> checks = [];
+
+    public void RequireLibvirt()
+    {
+        if (!folder.HasLibvirt)
+        {
+            throw Refusal.Unsupported("this node cannot reach libvirt. Start libvirt on its host, and run 'spm libvirt setup' there.");
+        }
+    }
+
+    /// <summary>Reads the stored definition, or that of a running transient domain.</summary>
+    public async Task<DomainXml> ReadAsync(string guest)
+    {
+        RequireLibvirt();
+        return DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--inactive", "--security-info"));
+    }
+
+    /// <returns>Null unless the guest has a stored definition on this host.</returns>
+    public async Task<DomainXml?> FindAsync(RegisteredGuest guest) => folder.HasLibvirt && File.Exists(folder.DefinitionOf(guest.Name))
+        && await ReadAsync(guest.Name) is var local && local.Uuid == guest.Uuid ? local : null;
+
+    /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
+    /// <returns>Whether there are such edits.</returns>
+    public async Task<bool> DefineAsync(RegisteredGuest guest, bool keepsEdits = true)
+    {
+        RequireLibvirt();
+        var local = await FindAsync(guest);
+        var edited = keepsEdits ? await EditedAsync(guest, local) : null;
+        if (edited is null && local?.Disks.FirstOrDefault(IsCovered) is { } covered)
+        {
+            throw Refusal.Conflict($"{covered.Target} of domain '{guest.Name}' has an external snapshot on this host, which the pool's "
+                + $"definition would drop. Run 'spm guest unregister {guest.Word}', start the guest, and merge the snapshot.");
+        }
+        await Virsh.DefineAsync(await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision));
+        await (edited is null ? AcceptAsync(guest) : Task.CompletedTask);
+        return edited is not null;
+    }
+
+    /// <summary>Records that libvirt's definition has no edits. It can differ from the pool's, because libvirt adds defaults.</summary>
+    public async Task AcceptAsync(RegisteredGuest guest)
+    {
+        folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(await sources.MakePortableAsync(await ReadAsync(guest.Name))));
+        checks.TryRemove(guest.Uuid, out _);
+    }
+
+    /// <param name="scope"><c>--config</c> or <c>--live</c>.</param>
+    /// <param name="revision">Null removes the mark.</param>
+    public static Task MarkAsync(Guid guest, string scope, string? revision) => Virsh.RunAsync("metadata", $"{guest}",
+    [
+        scope, "--uri", PortableXml.Mark.NamespaceName,
+        .. revision is null ? ["--remove"] : new[] { "--key", "spm", $"--set=<revision>{revision}</revision>" },
+    ]);
+
+    /// <summary>Calls libvirt only if its file has changed.</summary>
+    public async Task<bool> IsEditedAsync(RegisteredGuest guest)
+    {
+        var (written, last) = (File.GetLastWriteTimeUtc(folder.DefinitionOf(guest.Name)), checks.GetValueOrDefault(guest.Uuid));
+        if ((last.Written, last.Revision) != (written, guest.Valid.Revision) && folder.HasLibvirt)
+        {
+            checks[guest.Uuid] = last = (written, guest.Valid.Revision, await EditedAsync(guest, await FindAsync(guest)) is not null);
+        }
+        return last.IsEdited;
+    }
+
+    static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DomainDisks.EndsWithUuid(top.Path)
+        && disk.Layers.Any(layer => DomainDisks.EndsWithUuid(layer.Path));
+
+    async Task<DomainXml?> EditedAsync(RegisteredGuest guest, DomainXml? local)
+    {
+        if (local is null || PortableXml.RevisionOf(local) != guest.Valid.Revision)
+        {
+            return null;
+        }
+        var portable = await sources.MakePortableAsync(local, guest.Definition);
+        var print = PortableXml.Fingerprint(portable);
+        return print == PortableXml.Fingerprint(guest.Definition) || print == folder.Read($".{guest.Uuid}.defined") ? null : portable;
+    }
+}

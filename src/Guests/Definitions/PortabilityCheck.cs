@@ -1,0 +1,60 @@
+using System.Xml.Linq;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>Finds what ties a definition to one host.</summary>
+static class PortabilityCheck
+{
+    const int LongestName = 100;
+
+    /// <summary>The name becomes part of file names.</summary>
+    public static bool IsName(string name) => name is [not '.', ..] && name.Length <= LongestName && name == name.Trim()
+        && !name.Any(letter => letter == '/' || char.IsControl(letter));
+
+    public static void RequireName(string name)
+    {
+        if (!IsName(name))
+        {
+            throw Refusal.Invalid(
+                $"'{name}' cannot name a registered guest: use at most {LongestName} characters, without a slash or a leading dot.");
+        }
+    }
+
+    /// <returns>Warnings about what every host must provide.</returns>
+    /// <exception cref="Refusal">The guest would lose data on another host.</exception>
+    public static List<string> Run(DomainXml portable)
+    {
+        RequireName(portable.Name);
+        var (root, devices) = (portable.Root, portable.Root.Elements("devices"));
+        var outside = portable.Disks.Where(disk => disk.Layers is not []).ToList();
+        var problem = outside.Find(disk => !disk.ReadOnly) is { } local
+            ? $"{local.Target} ({local.Layers[0].Path}) is writable, and is not a disk of a shared domain. "
+                + $"Move it there with 'spm guest import {QemuDisk.Word(portable.Name)}', or detach it"
+            : !PortableXml.WritableDisks(portable).Any() ? "it has no writable disk in the pool, so nothing keeps it from running twice"
+            : portable.HasOwnMonitor ? "it has a QMP socket of its own, so its disks are managed by hand. Remove that socket"
+            : PortableXml.EmulatedTpms(root).Elements("source").Any() ? "its TPM has a <source>. Use libvirt's default location"
+            : root.Elements("os").Elements("nvram").Attributes("type").Any(type => type.Value != "file") ? "its NVRAM is not a file"
+            : null;
+        if (problem is not null)
+        {
+            throw Refusal.Conflict($"guest '{portable.Name}' cannot be registered: {problem}.");
+        }
+        var warnings = outside.ConvertAll(disk => $"{disk.Target} is not in the pool, so every host needs {disk.Layers[0].Path}");
+        if (devices.Elements().Any(IsOfHost))
+        {
+            warnings.Add("the guest uses a device or directory of this host, and starts only on hosts that have the same");
+        }
+        if (devices.Descendants().Any(element => element.Name == "secret" || element.Attribute("secret") is not null))
+        {
+            warnings.Add("libvirt's secrets are not stored in the pool or in backups; define them on every host");
+        }
+        if (devices.Elements("interface").Any(card => card.Element("mac") is null))
+        {
+            warnings.Add("a network interface has no <mac>, so its address differs on each host");
+        }
+        return warnings;
+    }
+
+    static bool IsOfHost(XElement device) => device.Name.LocalName is "hostdev" or "filesystem"
+        || (string?)(device.Attribute("type") ?? device.Element("backend")?.Attribute("type")) is "hostdev" or "passthrough";
+}

@@ -1,0 +1,85 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Xml.Linq;
+using OvirtSpm.Guests.Libvirt;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>A libvirt definition that is valid on every host: its pool disks have <c>&lt;source image='UUID'/&gt;</c>.</summary>
+static class PortableXml
+{
+    /// <summary>H8: the element in <c>&lt;metadata&gt;</c> that holds the revision from which a definition was rendered.</summary>
+    public static readonly XName Mark = XName.Get("revision", "urn:ovirt-spm:guest");
+
+    public static string? RevisionOf(DomainXml domain) => domain.Root.Element("metadata")?.Element(Mark)?.Value.Trim();
+
+    public static Guid? ImageOf(DomainDisk disk) =>
+        Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("image"), out var image) ? image : null;
+
+    public static string? AliasOf(DomainDisk disk) => (string?)disk.Element.Element("source")?.Attribute("alias");
+
+    public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>
+        domain.Disks.Where(disk => !disk.ReadOnly && ImageOf(disk) is not null);
+
+    public static IEnumerable<XElement> EmulatedTpms(XElement root) =>
+        root.Elements("devices").Elements("tpm").Elements("backend").Where(backend => (string?)backend.Attribute("type") == "emulator");
+
+    /// <summary>Returns a changed, indented copy. Pacemaker's agent expects the name on a line of its own.</summary>
+    public static DomainXml Edit(DomainXml domain, Action<DomainXml> change)
+    {
+        var copy = DomainXml.Parse($"{domain.Root}");
+        change(copy);
+        return DomainXml.Parse($"{XElement.Parse($"{copy.Root}")}");
+    }
+
+    /// <param name="revision">Null removes the mark.</param>
+    public static void SetRevision(DomainXml domain, string? revision)
+    {
+        if (domain.Root.Element("metadata") is not { } metadata)
+        {
+            domain.Root.Element("uuid")!.AddAfterSelf(metadata = new XElement("metadata"));
+        }
+        metadata.Elements(Mark).Remove();
+        metadata.Add(revision is null ? null : new XElement(Mark, new XAttribute(XNamespace.Xmlns + "spm", Mark.NamespaceName), revision));
+        domain.Root.Elements("metadata").Where(element => !element.HasElements).Remove();
+    }
+
+    /// <summary>Removes what belongs to one run, and keeps libvirt from deleting the TPM of a transient domain.</summary>
+    public static void Clean(DomainXml domain)
+    {
+        domain.Root.SetAttributeValue("id", null);
+        domain.Root.Elements("metadata").Elements()
+            .Where(entry => entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal)).Remove();
+        SetRevision(domain, null);
+        EmulatedTpms(domain.Root).ToList().ForEach(backend => backend.SetAttributeValue("persistent_state", "yes"));
+    }
+
+    /// <summary>Ignores what differs between hosts or after a snapshot, and the order of attributes and of unlike elements.</summary>
+    public static string Fingerprint(DomainXml portable)
+    {
+        var plain = Edit(portable, copy =>
+        {
+            foreach (var disk in copy.Disks.Where(disk => ImageOf(disk) is not null).Select(disk => disk.Element))
+            {
+                disk.Attributes("type").Concat(disk.Elements("driver").Attributes("type"))
+                    .Concat(disk.Elements("source").Attributes("alias")).Remove();
+            }
+        });
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Sorted(plain.Root)}")))[..12];
+
+        static XElement Sorted(XElement element) => new(
+            element.Name,
+            element.Attributes().Where(one => !one.IsNamespaceDeclaration).OrderBy(one => $"{one.Name}", StringComparer.Ordinal),
+            element.HasElements ? element.Elements().OrderBy(one => $"{one.Name}", StringComparer.Ordinal).Select(Sorted) : element.Value);
+    }
+
+    /// <summary>The fingerprint keeps a revision from recurring with other XML after the guest was registered anew.</summary>
+    public static GuestRecord Revise(GuestRecord? before, DomainXml portable)
+    {
+        var (xml, print) = ($"{portable.Root}", Fingerprint(portable));
+        _ = long.TryParse(before?.Revision.Split('-')[0], CultureInfo.InvariantCulture, out var count);
+        var revision = before?.Revision == $"{count}-{print}" ? before.Revision : $"{count + 1}-{print}";
+        return before is null ? new(xml, revision) : before with { Xml = xml, Revision = revision };
+    }
+}

@@ -1,0 +1,42 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.SpmNode.GuestCommands;
+
+/// <summary>The part of libvirt's hook that concerns registered guests. It runs after all domains have attached their disks.</summary>
+static class DefinitionHook
+{
+    static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120), PublishTimeout = TimeSpan.FromSeconds(10);
+
+    public static async Task FollowAsync(string operation, DomainXml domain, IEnumerable<(string Url, LibvirtReply? Reply)> replies)
+    {
+        // A domain that has only read-only disks of the guest cannot tell a migration from a start.
+        var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != DefinitionAction.Arrive);
+        if (asking.FirstOrDefault() is not (var url, { Next: { } action }))
+        {
+            if (operation == "prepare" && PortableXml.RevisionOf(domain) is not null)
+            {
+                throw Refusal.Conflict($"guest '{domain.Name}' is registered, but no node has supplied its firmware state. "
+                    + "Start this host's node, or upgrade it.");
+            }
+            return;
+        }
+        await using var node = TokenClient.OfUser(url, StartTimeout);
+        var guest = (await node.StepAsync(new(action, $"{domain.Uuid}", $"{domain.Root}"))).Guest;
+        if (operation == "restore")
+        {
+            // H8 does not apply: saved memory fits only the hardware that it was saved with, and G7 has checked its disks.
+            PortableXml.SetRevision(domain, guest?.Revision);
+        }
+    }
+
+    /// <summary>Renders the published XML anew after a refused start, whose cause may be a snapshot or a move.</summary>
+    public static async Task RepublishAsync(string url, DomainXml domain)
+    {
+        if (PortableXml.RevisionOf(domain) is not null)
+        {
+            await using var node = TokenClient.OfUser(url, PublishTimeout);
+            await ((Task)node.StepAsync(new(DefinitionAction.Find, domain.Name))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

@@ -1,0 +1,102 @@
+using System.CommandLine;
+using System.Text;
+using System.Xml;
+using System.Xml.Linq;
+using OvirtSpm.SpmNode.Domains;
+
+namespace OvirtSpm.SpmNode.GuestCommands;
+
+/// <param name="Revision">Null for a guest that is not registered in the domain.</param>
+sealed record GuestListEntry(string Name, string State, string? Host, string? Revision);
+
+/// <summary><c>spm guest register</c>, <c>unregister</c>, <c>start</c> and <c>list --all</c>.</summary>
+static class DefinitionVerbs
+{
+    const int LongestXmlBytes = 4 << 20;
+
+    public static Command Register()
+    {
+        var file = new Option<string>("--file") { Description = "take the definition from this XML file instead of libvirt" };
+        var command = Verb(
+            "register", "Store a libvirt guest's definition, UEFI variables and TPM in the pool, so that any host can start it. Repeat "
+            + "the command after 'virsh edit'.",
+            (node, guest, parsed) => node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null),
+            guest => $"is registered at revision {guest.Revision}");
+        command.Options.Insert(0, file);
+        return command;
+    }
+
+    public static Command Unregister() => Verb(
+        "unregister", "Remove a guest's definition from the pool. It keeps its disks, and becomes an ordinary libvirt domain of the host.",
+        (node, guest, _) => node.UnregisterGuestAsync(guest), _ => "is unregistered");
+
+    public static Command Start() => Verb(
+        "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
+        (node, guest, _) => node.StartGuestAsync(guest), guest => $"is running on '{guest.Host}'");
+
+    public static async Task ListAsync(NodeClient node, bool asJson)
+    {
+        var (host, registered, watched) = ((await node.StatusAsync()).Name, await node.DefinitionsAsync(), await node.GuestsAsync());
+        var all = registered.Select(guest => new GuestListEntry(guest.Name, guest.State, guest.Host, guest.Revision))
+            .UnionBy(watched.Select(guest => new GuestListEntry(guest.Name, guest.State, host, null)), guest => guest.Name).ToList();
+        if (asJson)
+        {
+            Output.WriteJson(all);
+            return;
+        }
+        Output.WriteTable(
+            ["GUEST", "STATE", "HOST", "REVISION"], all.Select(one => new[] { one.Name, one.State, one.Host ?? "–", one.Revision ?? "–" }));
+    }
+
+    public static void Warn(params IEnumerable<string>? warnings) =>
+        warnings?.ToList().ForEach(warning => Console.Error.WriteLine(PlainText.Line($"spm: warning: {warning}")));
+
+    /// <summary>Registers a guest that another command has set up. That command has succeeded even if this fails.</summary>
+    public static async Task TryRegisterAsync(NodeClient node, string guest)
+    {
+        try
+        {
+            Warn((await node.RegisterGuestAsync(guest)).Warnings);
+        }
+        catch (Refusal failed)
+        {
+            Warn($"only this host has the guest's definition until 'spm guest register' succeeds: {failed.Message}");
+        }
+    }
+
+    static Command Verb(
+        string name, string description, Func<NodeClient, string, ParseResult, Task<DefinitionReply>> call,
+        Func<DefinitionReply, string> result)
+    {
+        var guest = new Argument<string>("guest") { Description = "name or UUID of the libvirt domain" };
+        var (on, url, json) = (CommonOptions.On(), CommonOptions.Url(), CommonOptions.Json());
+        var command = new Command(name, description) { guest, on, url, json };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+            var reply = await call(node, parsed.GetValue(guest)!, parsed);
+            Warn(reply.Warnings);
+            Output.Print(parsed.GetValue(json), reply, PlainText.Line($"guest '{reply.Name}' {result(reply)}"));
+        });
+        return command.In(DomainScope.Home);
+    }
+
+    /// <summary>A byte order mark counts before the declared encoding, because editors change only the former.</summary>
+    static string ReadXml(string path)
+    {
+        using var file = File.Exists(path) ? File.OpenRead(path) : throw Refusal.NotFound($"'{path}' is not a file.");
+        var bytes = new byte[LongestXmlBytes + 1];
+        using var content = new MemoryStream(bytes, 0, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+        try
+        {
+            Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
+            using var reader = content.Length > LongestXmlBytes ? throw new XmlException("It is too large.")
+                : bytes[0] >= 0xEF ? XmlReader.Create(new StreamReader(content)) : XmlReader.Create(content);
+            return $"{XElement.Load(reader)}";
+        }
+        catch (XmlException wrong)
+        {
+            throw Refusal.Invalid($"{path} is not the XML of a libvirt domain: {wrong.Message}");
+        }
+    }
+}

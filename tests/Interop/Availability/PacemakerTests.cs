@@ -1,0 +1,173 @@
+using System.Diagnostics;
+using OvirtSpm.Interop.Nodes;
+
+namespace OvirtSpm.Interop.Availability;
+
+/// <summary>Pacemaker's stock agent restarts registered guests, and the SPM fences through Pacemaker.</summary>
+[Trait("suite", "libvirt")]
+public sealed class PacemakerTests
+{
+    const string Agent = "fence_pacemaker";
+
+    [Fact]
+    public async Task After_a_power_failure_the_guest_runs_on_the_other_host_with_its_writes_its_NVRAM_and_its_TPM()
+    {
+        await using var rack = await Rack.StartAsync(Agent);
+        var guest = await CountingGuest.CreateAsync(rack, loader: CountingGuest.SeaBios);
+        var firmware = await guest.ChangeFirmwareAsync(rack.A, "changed");
+        await rack.ManageAsync(guest);
+        await rack.B.UntilAsync(CountingGuest.PoolHas(firmware));
+        rack.SetFlag("hosta/broken");
+
+        await rack.A.PowerAsync("off");
+
+        await guest.RunsOnAsync(rack.B);
+        Assert.Equal(firmware, await guest.InitialFirmwareAsync(rack.B));
+        await guest.VerifyAsync(rack.B, stops: 2);
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData(false, "proven", 3)]
+    [InlineData(true, "quick", 1)]
+    [InlineData(true, "proven", 1)]
+    public async Task Restart_times_at_the_default_timeouts(bool isSpm, string takeover, int rounds)
+    {
+        await using var rack = await Rack.StartAsync(Agent, $"--takeover {takeover}");
+        var guest = await CountingGuest.CreateAsync(rack);
+        await rack.ManageAsync(guest);
+        var (victim, other, seconds) = (rack.A, rack.B, new List<int>());
+        for (var round = 0; round < rounds; round++, (victim, other) = (other, victim))
+        {
+            await (isSpm ? victim : other).BecomeSpmAsync();
+            // The result depends on the moment of the failure between two renewals.
+            await Task.Delay(TimeSpan.FromSeconds(20 + 7 * round));
+            var (boots, watch) = ((victim.Boots + 1, other.Boots), Stopwatch.StartNew());
+            await victim.PowerAsync("off");
+            await guest.RunsOnAsync(other);
+            seconds.Add((int)watch.Elapsed.TotalSeconds);
+            await rack.SettledAsync(guest, other);
+            Assert.Equal(boots, (victim.Boots, other.Boots));
+        }
+        NodeCluster.Report($"figure: the guest of {(isSpm ? $"the SPM ({takeover} takeover)" : "an ordinary host")} ran again after "
+            + $"{string.Join(", ", seconds)} s");
+        await guest.VerifyAsync(victim, rounds);
+    }
+
+    [Fact(Explicit = true)]
+    public Task The_guest_restarts_during_a_backup_and_after_a_snapshot_and_a_hot_plug() => InterruptAsync(
+        disks: 2, ("spm volume backup --guest vm --serve", "true"),
+        ("spm snapshot create vm-disk --name first; spm volume create data --size 8M; spm guest attach vm data", "true"));
+
+    [Fact(Explicit = true)]
+    public Task The_guest_restarts_during_a_merge_and_a_migration() => InterruptAsync(
+        disks: 1,
+        ($"""
+            spm snapshot create vm-disk --name first
+            {Libvirt.IdleGuest.Write(0, 2, 7)}
+            {Libvirt.IdleGuest.Write(0, 5, 7)}
+            spm snapshot delete vm-disk first --speed 1K >>/var/log/boot.log 2>&1 &
+            """, "virsh blockjob vm vda --raw | grep cur="),
+        ("virsh migrate --live --bandwidth 1 vm qemu+tcp://$other/system >>/var/log/boot.log 2>&1 &",
+            "virsh -c qemu+tcp://$other/system domstate vm | grep paused"));
+
+    /// <summary>Powers the guest's host off after each action, as soon as the command that is its sign succeeds.</summary>
+    static async Task InterruptAsync(int disks, params (string Action, string Sign)[] rounds)
+    {
+        await using var rack = await Rack.StartAsync(Agent);
+        var guest = await CountingGuest.CreateAsync(rack);
+        await rack.ManageAsync(guest);
+        var victim = rack.A;
+        foreach (var (action, sign) in rounds)
+        {
+            var other = victim == rack.A ? rack.B : rack.A;
+            await other.BecomeSpmAsync();
+            await victim.DoAsync($"other={other.Name}; {action}\nrack await sh -c \"{sign}\"");
+            await victim.PowerAsync("off");
+            await rack.SettledAsync(guest, victim = await guest.RunsOnAsync(other, victim));
+        }
+        Assert.Equal($"{disks}", await victim.DoAsync("virsh domblklist vm | grep -c ' vd'"));
+        Assert.Equal(2 + rounds.Length, rack.A.Boots + rack.B.Boots);
+        await guest.VerifyAsync(victim, rounds.Length);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_guest_with_disks_in_two_domains_restarts()
+    {
+        await using var rack = await Rack.StartAsync(Agent, next: "block");
+        var guest = await CountingGuest.CreateAsync(rack);
+        await rack.A.DoAsync("spm volume create data --size 8M --domain next; spm guest attach vm data; spm snapshot create data");
+        await rack.ManageAsync(guest);
+        await rack.B.DoAsync("spm host handover --to hostb --domain next");
+        await rack.A.PowerAsync("off");
+        var host = await guest.RunsOnAsync(rack.B, rack.A);
+        await rack.SettledAsync(guest, host);
+        Assert.Contains("vdb", await host.DoAsync("virsh domblklist vm"));
+        Assert.Equal(1, rack.B.Boots);
+        await guest.VerifyAsync(host, stops: 1);
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_split_brain_without_working_fencing_starts_no_second_guest(bool agentLies)
+    {
+        await using var rack = await Rack.StartAsync(Agent);
+        var guest = await CountingGuest.CreateAsync(rack);
+        await rack.ManageAsync(guest);
+        rack.SetFlag("lies");
+        await rack.B.DoAsync($"crm_attribute -n stonith-enabled -v {(agentLies ? "true" : "false")}; crm_resource --wait");
+        await rack.DoAsync("cable", "hosta", "down");
+        // Four refusals outlast the 8 T after which a silent host would be fenced.
+        await rack.B.UntilAsync("[ $(grep -c 'Result of start operation for vm on hostb: error' /var/log/pacemaker/pacemaker.log) -ge 4 ]");
+        await rack.B.RefusedAsync("spm host fence hosta --yes", agentLies ? "its host id has changed" : "fencing is disabled");
+        await rack.B.RefusedAsync("spm guest start vm");
+        await guest.RunsOnAsync(rack.A);
+        Assert.Equal(0, guest.WritesOn(rack.B));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task H5_while_all_nodes_are_down_no_host_is_fenced_and_a_guest_can_be_stopped()
+    {
+        await using var rack = await Rack.StartAsync(Agent);
+        var (guest, other) = (await CountingGuest.CreateAsync(rack), await CountingGuest.CreateAsync(rack, "other"));
+        await rack.ManageAsync(guest);
+        var report = (await rack.A.TypeAsync("spm doctor")).Output;
+        Assert.All(["it repeats refused starts", "'hostb' is on"], finding => Assert.Contains(finding, report));
+        await rack.A.RefusedAsync("spm host evacuate hosta --to hostb", "crm node standby hosta");
+        await rack.A.DoAsync("crm_standby -N hosta -v on");
+        await guest.RunsOnAsync(rack.B);
+        await rack.A.DoAsync("crm_standby -N hosta -v off");
+        await rack.SettledAsync(guest, rack.B);
+
+        await Task.WhenAll(rack.A.DoAsync("kill $(cat /run/node.pid)"), rack.B.DoAsync("kill $(cat /run/node.pid)"));
+        await Task.Delay(TimeSpan.FromSeconds(200));
+        await rack.B.DoAsync("crm_resource -r vm --meta -p target-role -v Stopped; crm_resource --wait");
+        Assert.Equal("", await rack.B.DoAsync("virsh list --name"));
+
+        await Task.WhenAll(rack.A.DoAsync("rack nodes"), rack.B.DoAsync("rack nodes"));
+        await other.RunsOnAsync(rack.A);
+        await rack.B.UntilAsync($"{RackHost.Get}/definitions | grep '\"stopped\",\"host\":\"hostb\"'");
+        Assert.Equal((1, 1), (rack.A.Boots, rack.B.Boots));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task H2_the_agent_refuses_a_cluster_whose_fence_may_not_end_the_boot()
+    {
+        await using var rack = await Rack.StartAsync(Agent);
+        await rack.B.UntilAsync("crm_mon -1 | grep 'Online:.*hosta hostb'");
+        static string Device(string type) => "cibadmin --replace --scope resources --xml-text "
+            + $"\"<resources><primitive id='d' class='stonith' type='{type}'/></resources>\"";
+        static string Call(string lines) => $"printf '%s\\n' {lines} | fence_pacemaker";
+        await rack.B.DoAsync("crm_attribute -n stop-all-resources -v true");
+        await rack.B.RefusedAsync(Call("port=hostc action=status"), "no node 'hostc'");
+        await rack.B.RefusedAsync($"{Device("fence_scsi")}; {Call("port=hosta action=off")}", "does not cut the power");
+        await rack.B.RefusedAsync($"{Device("fence_sbd")}; {Call("port=hosta action=off")}", "sbd=trusted");
+        await rack.B.DoAsync(Call("port=hosta sbd=trusted action=status"));
+
+        // A host that boots alone has no quorum.
+        await Task.WhenAll(rack.A.PowerAsync("off"), rack.B.PowerAsync("off"));
+        await rack.B.PowerAsync("on");
+        await rack.B.UntilAsync("test -e /run/booted; cibadmin --query");
+        await rack.B.RefusedAsync(Call("port=hosta sbd=trusted action=off"), "no quorum");
+    }
+}

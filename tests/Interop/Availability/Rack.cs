@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using OvirtSpm.Interop.Cli;
+
+namespace OvirtSpm.Interop.Availability;
+
+/// <summary>The two hosts of <c>rack.sh</c>, which can be powered off and on. The second is the first SPM.</summary>
+sealed class Rack : IAsyncDisposable
+{
+    public const string ShortTimeouts = "--io-timeout 3 --watchdog-timeout 0";
+
+    readonly Process power;
+
+    Rack() => (A, B, power) = (new(this, "hosta"), new(this, "hostb"), Start("serve"));
+
+    public string Folder { get; } = Directory.CreateDirectory($"/var/tmp/spm-rack-{Guid.NewGuid():N}").FullName;
+
+    public RackHost A { get; }
+
+    public RackHost B { get; }
+
+    /// <param name="agent">The agent in the default fence file. With <c>fence_pacemaker</c>, the hosts run Pacemaker.</param>
+    /// <param name="next">The kind of a second domain.</param>
+    public static async Task<Rack> StartAsync(string? agent, string options = ShortTimeouts, string? next = null)
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
+        foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm_mon", "chattr" })
+        {
+            Assert.SkipUnless(CliTool.Exists(tool), $"{tool} is not installed; './spm test libvirt' installs it as root on Debian");
+        }
+        var rack = new Rack();
+        try
+        {
+            await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), next);
+            return rack;
+        }
+        catch
+        {
+            await rack.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Polls slowly, and allows for a failover at the default timeouts.</summary>
+    public static async Task UntilAsync(string what, Func<Task<bool>> holds)
+    {
+        for (var waited = Stopwatch.StartNew(); !await holds(); await Task.Delay(500))
+        {
+            Assert.True(waited.Elapsed < 2 * Hang.Limit, $"timed out waiting until {what}");
+        }
+    }
+
+    public void SetFlag(string file, bool isSet = true)
+    {
+        File.WriteAllText($"{Folder}/{file}", "");
+        if (!isSet)
+        {
+            File.Delete($"{Folder}/{file}");
+        }
+    }
+
+    public async Task<CliResult> RunAsync(params string[] words)
+    {
+        var watch = Stopwatch.StartNew();
+        using var process = Start(words);
+        process.StandardInput.Close();
+        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        return new CliResult(string.Join(' ', words), process.ExitCode, await output, await error, watch.Elapsed);
+    }
+
+    public async Task DoAsync(params string[] words) => (await RunAsync(words)).Succeeded();
+
+    /// <summary>Follows the manual's recipe for a running guest. The guest ignores ACPI, and so needs <c>force_stop</c>.</summary>
+    public async Task ManageAsync(CountingGuest guest, int retrySeconds = 5)
+    {
+        static string Set(string kind, string id, string pairs) => $"<{kind}_attributes id='{id}'>" + string.Concat(pairs.Split(' ')
+            .Select(pair => pair.Split('=')).Select(pair => $"<nvpair id='{id}-{pair[0]}' name='{pair[0]}' value='{pair[1]}'/>"))
+            + $"</{kind}_attributes>";
+        var operations = "monitor start stop migrate_to migrate_from".Split(' ')
+            .Select(name => $"<op id='{name}' name='{name}' timeout='300' interval='{(name == "monitor" ? 10 : 0)}'/>");
+        await B.UntilAsync($"test -e /var/lib/spm/guests/{guest.Name}.xml");
+        await A.UntilAsync("crm_mon -1 | grep 'Online:.*hosta hostb'");
+        await A.DoAsync($"""
+            crm_attribute -n stonith-action -v off
+            cibadmin --replace --scope resources --xml-text "<resources>
+            <primitive id='power' class='stonith' type='fence_rack'>
+              {Set("instance", "p", "pcmk_host_list=hosta,hostb pcmk_delay_base=hosta:0s;hostb:5s")}
+            </primitive>
+            <primitive id='{guest.Name}' class='ocf' provider='heartbeat' type='VirtualDomain'>
+              {Set("instance", "i", $"config=/var/lib/spm/guests/{guest.Name}.xml hypervisor=qemu:///system migration_transport=tcp "
+                + "force_stop=true autoset_utilization_cpu=0 autoset_utilization_host_memory=0 autoset_utilization_hv_memory=0")}
+              {Set("meta", "m", $"allow-migrate=true resource-stickiness=100 failure-timeout={retrySeconds}s")}
+              <operations>{string.Concat(operations)}</operations>
+            </primitive></resources>"
+            """);
+        await SettledAsync(guest, A);
+    }
+
+    /// <summary>Waits until both hosts are back in the pool and the cluster, and Pacemaker has nothing left to do.</summary>
+    public async Task SettledAsync(CountingGuest guest, RackHost host)
+    {
+        await Task.WhenAll(A.ReadyAsync(), B.ReadyAsync());
+        await host.UntilAsync($"crm_mon -1 | grep 'Online:.*hosta hostb'; crm_mon -1 | grep '{guest.Name}.*Started {host.Name}'");
+        await host.DoAsync("crm_resource --wait --timeout 180s");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        power.StandardInput.Close();
+        await power.WaitForExitAsync();
+        power.Dispose();
+        foreach (var log in new[] { A, B }.SelectMany(host => "boot node pacemaker/pacemaker".Split(' ')
+            .Select(name => $"{Folder}/{host.Name}/log/{name}.log")).Where(File.Exists))
+        {
+            var lines = File.ReadLines(log).Where(line => !line.StartsWith("{\"audit", StringComparison.Ordinal)
+                && (!log.Contains("pacemaker", StringComparison.Ordinal) || line.Contains("notice: Result of", StringComparison.Ordinal)
+                    || line.Contains("spm:", StringComparison.Ordinal) || line.Contains("notice: Operation", StringComparison.Ordinal)));
+            TestContext.Current.TestOutputHelper?.WriteLine($"--- {log}\n{string.Join('\n', lines.TakeLast(40))}");
+        }
+        await DoAsync("remove");
+    }
+
+    Process Start(params string[] words) => Process.Start(new ProcessStartInfo(Clone.At("tests/Interop/Availability/rack.sh"), words)
+    {
+        RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        Environment = { ["RACK"] = Folder, ["SPM"] = CliSpm.Program },
+    })!;
+
+    async Task BootAsync(string? agent, string[] options, string? next)
+    {
+        SetFlag("cluster", agent == "fence_pacemaker");
+        await DoAsync(["create", "main", "block", .. options]);
+        await (next is null ? Task.CompletedTask : DoAsync(["create", "next", next, .. options]));
+        foreach (var host in new[] { B, A })
+        {
+            await DoAsync("install_host", host.Name);
+            await host.PowerAsync("on");
+        }
+        foreach (var host in new[] { B, A })
+        {
+            await host.ReadyAsync();
+            await host.DoAsync(agent is null ? "true" : $"umask 077; echo agent={agent} >/etc/spm/fence/default");
+        }
+        await B.BecomeSpmAsync();
+    }
+}

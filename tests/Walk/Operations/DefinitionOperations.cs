@@ -1,0 +1,68 @@
+namespace OvirtSpm.Walk.Operations;
+
+/// <summary>Registered guests. The hosts have no libvirt, so definitions come from files, and each lasts for one operation.</summary>
+static class DefinitionOperations
+{
+    static readonly (string, string) feature = ("guest", "unregister");
+
+    public static Operation[] All =>
+    [
+        new("register-guest", disk => disk.IsStopped, Revise) { Requires = feature, Weight = 3 },
+        new("restore-guest", disk => disk.IsStopped, Restore) { Requires = feature, Weight = 3, AddsDisk = true },
+        new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1 },
+    ];
+
+    static void Revise(Operator user, Disk disk)
+    {
+        var (name, other) = (Register(user, disk, cpus: 1), disk.Domain == Pool.Main ? Pool.Spare : Pool.Main);
+        if (user.Random.OneIn(2))
+        {
+            user.Finish($"volume move {name}.guest --domain {disk.Domain} --to-domain {other}",
+                () => !user.IsReady(disk.Domain, $"{name}.guest"));
+        }
+        Register(user, disk, cpus: 2);
+        Retry.Run($"{name} is registered once, at its second revision", () =>
+        {
+            var found = Definitions(user, name);
+            Retry.Unless(found is [var one] && one.Text("revision") is ['2', '-', ..] && $"{one["disks"]![0]}" == disk.Top!.Image,
+                string.Join(' ', found));
+        });
+        Unregister(user, name);
+    }
+
+    static void Restore(Operator user, Disk disk)
+    {
+        var (name, copy) = (Register(user, disk, cpus: 1), new Disk($"d{user.Seed}-vda", user.AnyDomain, disk.Content));
+        user.Finish($"volume backup {disk} --auto --to {name}");
+        Unregister(user, name);
+        user.Finish($"guest restore {name} {name} --name d{user.Seed} --domain {copy.Domain}", () => user.IsReady(copy.Domain, copy.Name));
+        Unregister(user, $"d{user.Seed}");
+        Directory.Delete(name, recursive: true);
+        user.Pool.Add(copy);
+    }
+
+    /// <summary>The command migrates only libvirt's guests, so the host's guests are stopped first.</summary>
+    static void Evacuate(Operator user)
+    {
+        var hosts = user.Pool.Hosts.ToArray();
+        user.Random.Shuffle(hosts);
+        user.Pool.Disks.FindAll(disk => disk.Guest?.Vm.Host == hosts[0]).ForEach(disk => GuestOperations.Stop(user, disk));
+        user.Finish($"host evacuate {hosts[0]} --to {hosts[1]}");
+        user.AwaitEndOfFailure();
+        user.Finish($"host maintenance {hosts[0]} off");
+    }
+
+    static string Register(Operator user, Disk disk, int cpus)
+    {
+        var name = $"g{user.Seed}";
+        File.WriteAllText($"{name}.xml", $"<domain><name>{name}</name><uuid>{new Guid(user.Seed, 1, 1, new byte[8])}</uuid>"
+            + $"<vcpu>{cpus}</vcpu><devices><disk><source image='{disk.Top!.Image}'/><target dev='vda'/></disk></devices></domain>");
+        user.Finish($"guest register {name} --file {name}.xml");
+        return name;
+    }
+
+    static void Unregister(Operator user, string name) => user.Finish($"guest unregister {name}", () => Definitions(user, name) is []);
+
+    static List<JsonNode> Definitions(Operator user, string name) => [.. new[] { Pool.Main, Pool.Spare }
+        .SelectMany(domain => user.Pool.Get(domain, "definitions").Items()).Where(guest => guest.Text("name") == name)];
+}
