@@ -144,6 +144,8 @@ public sealed class QuickTakeoverTests
         var victim = world.Hosts.First(host => host != spm);
         Assert.Null(Ask(world, new CreateVolumeRequest(volume, null, 1 << 30, "cow", null)));
         Assert.Null(Try(world, victim, () => victim.Activator!.ActivateAsync(volume, readOnly: false)));
+        // H3 would shorten the wait.
+        world.HidesPowerState = true;
         ((Action)(isOff ? victim.Reset : victim.Kill))();
         world.RunFor(Seconds(55));
         world.Agent = AgentBehavior.Works;
