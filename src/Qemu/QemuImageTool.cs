@@ -113,8 +113,10 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
         var address = await daemon.ExportAsync(stop);
         string[] zero = target.IsBlank ? ["--target-is-zero"] : [];
+        // Without -W, only one write would be in flight.
         await QemuCommand.RunAsync(
-            $"copying volume {chain[0].Volume}", served.Directory, ["convert", "-p", "-n", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
+            $"copying volume {chain[0].Volume}", served.Directory,
+            ["convert", "-p", "-n", "-W", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
         await served.FlushAsync();
     }
 

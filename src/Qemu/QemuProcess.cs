@@ -11,6 +11,9 @@ static class QemuProcess
 {
     static readonly ProcessRunner.Parent parent = new("QEMU's tools");
 
+    /// <summary>QEMU allocates a buffer for each NBD request. By default, glibc would unmap it and fault it in again each time.</summary>
+    static readonly (string, string?)[] heap = [("MALLOC_MMAP_THRESHOLD_", $"{16 << 20}"), ("MALLOC_TRIM_THRESHOLD_", $"{64 << 20}")];
+
     /// <param name="directory">
     /// The working directory. The tool opens the sockets there by relative name, so it needs no access to the parent directories.
     /// </param>
@@ -26,7 +29,7 @@ static class QemuProcess
         // Check first: setpriv would start anyway, and only its exit code would show that the program is missing.
         var found = Find(program) ?? throw Refusal.Unavailable(missingMessage);
         return parent.StartAsync([.. createsFiles ? [] : ToolUser.Options, "--", found, .. arguments],
-            $"a killed spm would leave {program} behind", directory, keepInputOpen: keepInputOpen).GetAwaiter().GetResult();
+            $"a killed spm would leave {program} behind", directory, heap, keepInputOpen: keepInputOpen).GetAwaiter().GetResult();
     }
 
     public static string? Find(string program) => ProcessRunner.Find(program);

@@ -46,8 +46,8 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
     {
         var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [target], mayWrite, _ => true, grow);
         return await QemuRawDisk.OpenAsync(
-            served, () => StorageDaemon.OpenAsync(served, [target], _ => true, clock, stop), writable: true, $"volume {target.Volume}", stop,
-            isBlank: target.IsBlank);
+            served, () => StorageDaemon.OpenAsync(served, [target], _ => true, clock, stop), writable: true,
+            $"volume {target.Volume}", stop, isBlank: target.IsBlank);
     }
 
     public async Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain, CancellationToken stop)

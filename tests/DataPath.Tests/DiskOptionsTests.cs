@@ -18,7 +18,8 @@ public sealed class DiskOptionsTests
 
     [Fact]
     public void A_raw_volume_on_a_device_is_opened_as_raw() => Assert.Equal(
-        [$"driver=raw,node-name=disk-{Node},read-only=on,file.driver=host_device,file.node-name=spm-{Node},file.filename=/dev/g/v,file.cache.direct=on,file.aio=native"],
+        [$"driver=raw,node-name=disk-{Node},read-only=on,file.driver=host_device,file.node-name=spm-{Node},"
+            + "file.filename=/dev/g/v,file.cache.direct=on,file.aio=native"],
         QemuDisk.BlockDevices([new(Leaf, "/dev/g/v", IsDevice: true, IsRaw: true, ReadOnly: true)]));
 
     /// Two disks of one guest may be made of the same template, and QEMU takes each name once.

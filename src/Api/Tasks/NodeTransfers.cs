@@ -84,7 +84,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         var size = upload?.SizeBytes ?? (downloads.TryGetValue(transfer, out var download) ? download.SizeBytes : departure?.SizeBytes ?? task.Result?.VirtualSizeBytes ?? 0);
         return new TransferReply(
-            task.Task, task.Kind, task.Volume, task.State, size, received, [.. missing.Select(gap => new RangeReply(gap.OffsetBytes, gap.LengthBytes))],
+            task.Task, task.Kind, task.Volume, task.State, size, received,
+            [.. missing.Select(gap => new RangeReply(gap.OffsetBytes, gap.LengthBytes))],
             AcceptsRanges: departure is null, downloads.GetValueOrDefault(transfer)?.Version);
     }
 

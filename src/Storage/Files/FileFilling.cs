@@ -17,7 +17,8 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         }
         var bytes = wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : FileSpace.MaxBytes(wanted.CapacityBytes);
         using var open = work.Space.OpenNew(wanted.Name, path, bytes);
-        var target = new ImageLayer(wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On)
+        var target = new ImageLayer(
+            wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On)
             { IsBlank = origin is not ImageOrigin.On };
         if (wanted.Format == VolumeFormat.Cow)
         {

@@ -287,7 +287,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     public DiskLayer Layer(VolumeInfo volume)
     {
         var active = activator.Find(volume.Uuid)!;
-        return new DiskLayer(volume.Uuid, active.Served.SocketPath, active.Export.OutlivesNode, volume.Slot!.Format == VolumeFormat.Raw, active.ReadOnly)
+        return new DiskLayer(
+            volume.Uuid, active.Served.SocketPath, active.Export.OutlivesNode, volume.Slot!.Format == VolumeFormat.Raw, active.ReadOnly)
             { CapacityBytes = volume.Slot.CapacityBytes };
     }
 
