@@ -101,6 +101,7 @@ make_package() {
     install -D "$root/packaging/libvirt-hook" "$stage/etc/libvirt/hooks/qemu.d/spm"
     install -D "$root/packaging/fence_pacemaker" "$stage/usr/sbin/fence_pacemaker"
     install -D "$root/packaging/apparmor-libvirt-qemu" "$stage/etc/apparmor.d/abstractions/libvirt-qemu.d/ovirt-spm"
+    install -D "$root/packaging/sysctl.conf" "$stage/usr/lib/sysctl.d/30-ovirt-spm.conf"
     install -D "$root/packaging/tmpfiles.conf" "$stage/usr/lib/tmpfiles.d/ovirt-spm.conf"
     (cd "$stage" && find etc -type f -printf '/%p\n' | LC_ALL=C sort) >"$stage/DEBIAN/conffiles"
     licences "$folder" >"$doc/copyright"
