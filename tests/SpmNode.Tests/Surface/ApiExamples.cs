@@ -85,7 +85,7 @@ static class ApiExamples
         "task" when path.Contains("guest-tasks", StringComparison.Ordinal) => (null, GuestTask),
         "task" or "transfer" or "request" => (Value("request id"), Request),
         "name" => (null, path.Contains("guests", StringComparison.Ordinal) ? "vm1" : "prometheus"),
-        "ranges" => (null, "0-65535,131072-196607"),
+        "ranges" => (null, "0-2047,8192-10239"),
         "snapshot" => (null, "monday"),
         "since" => (null, "2026-02-01T00:00:00Z"),
         "kind" => (null, EventKind.Led),
