@@ -146,10 +146,13 @@ public sealed class IncrementalExportTests
         await WriteRoundAsync();
         var writing = WriteRoundAsync();
         // While the export reads the disk, all of it is written again before each piece.
-        files.BeforeRead = async () =>
+        var gate = new Lock();
+        files.BeforeRead = () =>
         {
-            await writing;
-            await (writing = WriteRoundAsync());
+            lock (gate)
+            {
+                return writing = writing.ContinueWith(last => last.IsFaulted ? last : WriteRoundAsync(), TaskScheduler.Default).Unwrap();
+            }
         };
 
         var changed = new MemoryStream();
