@@ -57,6 +57,7 @@ sealed class Walker(Pool pool, TimeSpan patience)
         var parts = step.Parts.Where(part => part.Operation.Targets(pool).Contains(part.Disk)).ToList();
         summary.Add([.. parts.Select(part => part.Operation)]);
         pool.Guests.ForEach(guest => guest.Resume());
+        pool.Involved = [.. parts.Select(part => pool.Disks.Find(disk => disk.Id == part.Disk)?.Guest?.Vm.Host).OfType<Host>()];
         pool.IsFailing = parts.Exists(part => part.Operation.IsFailure);
         Await([.. parts.Select(part => (Action)(() =>
             part.Operation.Run(new Operator(pool, part.Seed), pool.Disks.Find(disk => disk.Id == part.Disk)!)))]);

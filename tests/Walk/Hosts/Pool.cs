@@ -35,6 +35,9 @@ sealed class Pool(string program, Layout layout)
     /// <summary>The host that this failure affects.</summary>
     public Host? Victim { get; set; }
 
+    /// <summary>The hosts of the guests that the current step works on, which failures prefer.</summary>
+    public List<Host> Involved { get; set; } = [];
+
     public List<Host> Healthy => Hosts.FindAll(host => host.IsOn && host != Victim) is [_, ..] found ? found : Hosts;
 
     public bool HasExtraLun { get; set; }

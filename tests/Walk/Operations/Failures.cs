@@ -21,9 +21,10 @@ static class Failures
     {
         var (pool, random, domain) = (user.Pool, user.Random, user.AnyDomain);
         var spm = pool.Spms[domain];
-        var host = random.Pick([spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Vm.Host)]);
+        var host = pool.Involved is [_, ..] && !random.OneIn(3) ? random.Pick(pool.Involved)
+            : random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Vm.Host)]);
         var isLong = random.OneIn(2) && pool.Layout.LongOutages;
-        var duration = Pool.IoTimeout * ((isLong ? 12 : 0) + 3 * random.NextDouble());
+        var duration = Pool.IoTimeout * ((isLong ? 14 : 0) + 3 * random.NextDouble());
         // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
         Thread.Sleep(pool.Clients.TypicalDuration * (0.3 + 1.3 * random.NextDouble()));
         if (random.Next(4) < (isLong ? 3 : 1))
