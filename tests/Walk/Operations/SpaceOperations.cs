@@ -102,12 +102,20 @@ static class SpaceOperations
     static void RestoreMetadata(Operator user)
     {
         var (lun, dump) = (user.Pool.Location(Pool.Main), $"tmp/dump{user.Seed}");
-        user.Finish($"metadata dump --lun {lun} {(user.Pool.HasExtraLun ? "--lun dev/extra" : "")} --output {dump}");
+        void Dump() => user.Finish($"metadata dump --lun {lun} {(user.Pool.HasExtraLun ? "--lun dev/extra" : "")} --output {dump}");
+        Dump();
         // A dump is older than its restore, so disks grow in between.
         user.Pool.Disks.FindAll(disk => disk is { IsThin: true, Domain: Pool.Main } && user.Random.OneIn(2))
             .ForEach(disk => DiskOperations.Extend(user, disk));
         user.Pool.Disks.ForEach(disk => GuestOperations.Stop(user, disk));
-        Offline(user, () => user.Finish($"metadata restore --lun {lun} --file {dump} --wait --yes"));
+        // The restore may take back extents that hold no data. Otherwise it is refused, and is repeated with a new dump.
+        user.Pool.Disks.ForEach(disk => disk.Extended = null);
+        Offline(user, () => user.Finish($"metadata restore --lun {lun} --file {dump} --wait --yes", () =>
+        {
+            File.Delete(dump);
+            Dump();
+            return false;
+        }));
     }
 
     static void Offline(Operator user, Action action) =>
