@@ -14,6 +14,7 @@ abstract class FuzzTarget : IDisposable
         ["vmdk"] = () => new ImageTarget(DiskFormat.Vmdk),
         ["vhd"] = () => new ImageTarget(DiskFormat.Vpc),
         ["ova"] = () => new OvaTarget(),
+        ["ovirt"] = () => new OvfStoreTarget(),
         ["checksums"] = () => new ChecksumTarget(),
         ["manifest"] = () => new ManifestTarget(),
         ["nbd"] = () => new NbdTarget(),

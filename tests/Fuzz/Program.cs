@@ -7,7 +7,7 @@ switch (args)
         Console.WriteLine(string.Join('\n', FuzzTarget.All.Keys));
         return 0;
     case ["instrument", var directory]:
-        string[] parsers = ["Formats", "LvmMetadata", "DataPath", "Guests.Backups", "SpmNode.Imports"];
+        string[] parsers = ["Formats", "LvmMetadata", "DataPath", "Guests.Backups", "SpmNode.Imports", "SpmNode.Ovirt"];
         foreach (var library in (string[])["Formats", "LvmMetadata", "DataPath", "Guests", "spm"])
         {
             Fuzzer.Instrument(Directory.GetFiles(directory, $"*{library}.dll").Single(),

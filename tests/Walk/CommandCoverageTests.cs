@@ -22,6 +22,7 @@ public sealed class CommandCoverageTests
         ["runs when the walk sets up its hosts"] = ["domain create", "node", "gateway"],
         ["changes systemd's and lvm2's settings, which the hosts share"] = ["init", "join", "host setup", "domain attach", "domain detach"],
         ["needs a domain that no node uses before or afterwards"] = ["domain adopt", "domain release", "domain remove"],
+        ["needs the OVF stores of an oVirt domain"] = ["ovirt list", "ovirt import"],
         ["needs local storage, which has one host"] = ["template fetch", "template forget"],
         ["needs libvirt or another VM manager"] =
             ["libvirt setup", "libvirt hook", "guest import", "guest attach", "guest detach", "guest migrate-settle", "guest start"],

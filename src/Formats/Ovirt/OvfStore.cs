@@ -19,7 +19,7 @@ public static class OvfStore
 
     /// <returns>The archive's length; 0 if the store was never filled.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete.</exception>
-    public static int ContentBytes(string description, long volumeBytes)
+    public static int ContentBytes(string description)
     {
         try
         {
@@ -27,8 +27,8 @@ public static class OvfStore
             var fields = document.RootElement;
             return !fields.TryGetProperty("Updated", out var updated) ? 0
                 : !updated.GetBoolean() ? throw new InvalidDataException("the engine did not finish updating it")
-                : fields.GetProperty("Size").GetInt64() is > 0 and <= LongestBytes and var size && size <= volumeBytes ? (int)size
-                : throw new InvalidDataException("it is truncated, or its description has a wrong size");
+                : fields.GetProperty("Size").GetInt64() is > 0 and <= LongestBytes and var size ? (int)size
+                : throw new InvalidDataException("its description has an impossible size");
         }
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
         {

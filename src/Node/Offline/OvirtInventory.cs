@@ -26,7 +26,7 @@ sealed record OvirtInventory(Guid Domain, IReadOnlyList<VolumeInfo> Volumes, IRe
         {
             try
             {
-                var archive = new byte[OvfStore.ContentBytes(store.Slot!.Description, store.Slot.CapacityBytes)];
+                var archive = new byte[OvfStore.ContentBytes(store.Slot!.Description)];
                 if (archive is [])
                 {
                     continue;

@@ -1,0 +1,84 @@
+using System.Xml.Linq;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Ovirt;
+using TimeZoneConverter;
+using static OvirtSpm.SpmNode.Ovirt.Markup;
+
+namespace OvirtSpm.SpmNode.Ovirt;
+
+/// <summary>Translates an oVirt VM into a minimal libvirt definition. libvirt selects the firmware and adds missing controllers.</summary>
+/// <remarks>Disks are named by their image UUIDs. No path is taken from the OVF.</remarks>
+/// <param name="review">Receives what this host lacks.</param>
+sealed class GuestXml(VmReview review, TargetHost host)
+{
+    readonly OvirtVm vm = review.Vm!;
+
+    bool IsQ35 => vm.Firmware != OvirtFirmware.I440fxBios || vm.Content.Field("CustomEmulatedMachine").Contains("q35");
+
+    bool IsSecure => vm.Firmware == OvirtFirmware.Q35SecureBoot;
+
+    bool UsesHyperV => host.HasKvm && vm.OperatingSystem.StartsWith("windows", StringComparison.OrdinalIgnoreCase);
+
+    public XElement Build()
+    {
+        var cpu = vm.ItemsOf(OvirtVm.Cpu).FirstOrDefault();
+        long Count(string field) => Math.Max(1, cpu.Number(field) ?? 1);
+        var (sockets, cores, threads) = (Count("num_of_sockets"), Count("cpu_per_socket"), Count("threads_per_cpu"));
+        var serial = vm.Content.Number("SerialNumberPolicy") switch { 1 => $"{vm.Id}", 2 => vm.Content.Field("CustomSerialNumber"), _ =>
+            "" };
+        return Tag("domain", With("type", host.HasKvm ? "kvm" : "qemu"),
+            Tag("name", vm.Name),
+            Tag("uuid", vm.Id),
+            vm.Content.Field("Description") is not "" and var description ? Tag("description", description) : null,
+            Tag("memory", With("unit", "MiB"), vm.ItemsOf(OvirtVm.Memory).First().Number("VirtualQuantity")),
+            Tag("vcpu", sockets * cores * threads),
+            Tag("sysinfo", With("type", "smbios"), Tag("system",
+                serial == "" ? null : Tag("entry", With("name", "serial"), serial), Tag("entry", With("name", "uuid"), vm.Id))),
+            Os(),
+            Tag("features", Tag("acpi"), Tag("apic"), IsSecure ? On("smm") : null, !UsesHyperV ? null
+                : Tag("hyperv", On("relaxed"), On("vapic"), Tag("spinlocks", With("state", "on"), With("retries", 8191)))),
+            Tag("cpu", CpuModel(), Tag("topology", With("sockets", sockets), With("cores", cores), With("threads", threads))),
+            Tag("clock", Zone(), Timer("rtc", "tickpolicy", "catchup"), Timer("pit", "tickpolicy", "delay"), Timer("hpet", "present", "no"),
+                UsesHyperV ? Timer("hypervclock", "present", "yes") : null),
+            new GuestDevices(review, host, IsQ35).Build());
+    }
+
+    static XElement On(string feature) => Tag(feature, With("state", "on"));
+
+    static XElement Timer(string name, string setting, string value) => Tag("timer", With("name", name), With(setting, value));
+
+    XElement Os()
+    {
+        var (custom, isUefi) = (vm.Content.Field("CustomEmulatedMachine"), vm.Firmware >= OvirtFirmware.Q35Uefi);
+        var machine = host.Machines.Contains(custom) && custom.Contains("q35") == IsQ35 ? custom : IsQ35 ? "q35" : "pc";
+        review.Notes.AddRange(custom == "" || custom == machine ? [] : [$"its machine type '{custom}' is replaced by '{machine}'"]);
+        // Without the features, libvirt may select Secure Boot for a guest that never had it.
+        return Tag("os", With("firmware", isUefi ? "efi" : null), Tag("type", With("arch", "x86_64"), With("machine", machine), "hvm"),
+            !isUefi ? null : Tag("firmware", new[] { "enrolled-keys", "secure-boot" }.Select(feature =>
+                Tag("feature", With("enabled", IsSecure ? "yes" : "no"), With("name", feature)))),
+            vm.Content.Flag("IsBootMenuEnabled") == true ? Tag("bootmenu", With("enable", "yes")) : null,
+            Tag("smbios", With("mode", "sysinfo")));
+    }
+
+    /// <remarks>The OVF lacks the cluster's model. A custom one has the form <c>Broadwell,+ssbd,-hle</c>.</remarks>
+    object?[] CpuModel() => (host.Cpu ?? (vm.Content.Flag("UseHostCpu") == true ? "host-passthrough" : vm.Content.Field("CustomCpuName")))
+        .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) switch
+    {
+        [] or ["host-model" or "hostModel", ..] => [With("mode", "host-model")],
+        ["host-passthrough" or "hostPassthrough", ..] => [With("mode", host.HasKvm ? "host-passthrough" : "host-model")],
+        [var model, .. var flags] =>
+        [
+            With("mode", "custom"), With("check", host.HasKvm ? null : "none"), Tag("model", model),
+            flags.Select(flag => Tag("feature", With("policy", flag[0] == '-' ? "disable" : "require"), With("name", flag.Trim('+', '-')))),
+        ],
+    };
+
+    XAttribute?[] Zone()
+    {
+        var given = vm.Content.Field("TimeZone");
+        var zone = given is "" or "Etc/GMT" or "Etc/UTC" or "UTC" ? ""
+            : TZConvert.KnownIanaTimeZoneNames.Contains(given) ? given : TZConvert.TryWindowsToIana(given, out var iana) ? iana : null;
+        review.Notes.AddRange(zone is null ? [$"its time zone '{given}' is unknown, so its clock runs in UTC"] : []);
+        return [With("offset", string.IsNullOrEmpty(zone) ? "utc" : "timezone"), With("timezone", zone)];
+    }
+}
