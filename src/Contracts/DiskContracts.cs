@@ -12,6 +12,9 @@ public sealed record DiskInfoReply(
     string Name, string Volume, string Image, string State, IReadOnlyList<string> Guests, IReadOnlyList<string> Hosts, long SizeBytes,
     long UsedBytes, IReadOnlyList<string> Problems, IReadOnlyList<DiskSnapshotReply> Snapshots, string Format, bool Protected)
 {
+    /// <summary>As in a volume: what oVirt stores in it, unless it is a data disk.</summary>
+    public string? Content { get; init; }
+
     /// <summary>The libvirt guests whose definitions name the disk. Lists of disks omit this.</summary>
     public IReadOnlyList<DefinedGuestReply>? DefinedIn { get; init; }
 

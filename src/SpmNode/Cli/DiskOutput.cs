@@ -66,5 +66,6 @@ static class DiskOutput
         ]);
     }
 
-    static string StateOf(DiskInfoReply disk) => disk.Protected ? $"{disk.State}, protected" : disk.State;
+    static string StateOf(DiskInfoReply disk) =>
+        string.Join(", ", new[] { disk.State, disk.Content, disk.Protected ? "protected" : null }.OfType<string>());
 }

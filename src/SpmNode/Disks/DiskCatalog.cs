@@ -64,6 +64,6 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
             [.. guests[disk.Top.Volume].Distinct()], disk.Hosts, disk.Top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
             [.. disk.Snapshots.Select(one =>
                 new DiskSnapshotReply(DiskSummary.SnapshotName(one), one.Volume, one.State, one.VirtualSizeBytes, one.AllocatedBytes))],
-            disk.Top.Format, disk.Top.Protected == true))];
+            disk.Top.Format, disk.Top.Protected == true) { Content = disk.Top.Content })];
     }
 }
