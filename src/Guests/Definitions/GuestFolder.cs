@@ -9,11 +9,14 @@ namespace OvirtSpm.Guests.Definitions;
 /// .UUID.run       this host's part in the guest's last run here
 /// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
 /// </code></remarks>
-/// <param name="Root">The prefix of libvirt's paths: empty for the host's services, and a private directory for any other node.</param>
-sealed record GuestFolder(string Location, string Root)
+/// <param name="PrivateRoot">The prefix of libvirt's paths while the node has no libvirt; empty for the host's services.</param>
+/// <param name="MayUseLibvirt">A node with any state directory can serve libvirt's hook, and must then use libvirt's own files.</param>
+sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvirt = false)
 {
-    public bool HasLibvirt =>
-        Root.Length == 0 && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
+    public bool HasLibvirt => MayUseLibvirt && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
+
+    /// <summary>The prefix of libvirt's paths. The directory that is tested outlasts a restart of libvirt, unlike its sockets.</summary>
+    public string Root => MayUseLibvirt && Directory.Exists("/run/libvirt/qemu") ? "" : PrivateRoot;
 
     public IEnumerable<string> Published =>
         Directory.Exists(Location) ? Directory.GetFiles(Location, "*.xml").Select(file => Path.GetFileName(file)[..^4]) : [];

@@ -89,8 +89,9 @@ static class NodeComposition
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         var disks = new ManagedDisks(attachments);
         var (poolDisks, state) = (new DomainDisks(common.Links, node.ControlArea.Uuid, sockets), Path.GetFullPath(options.State));
-        var folder = SocketPlace.IsPackaged(options.State) ? new GuestFolder($"{NodeOptions.DefaultState}/guests", Root: "")
-            : new GuestFolder($"{state}/guests", $"{state}/firmware");
+        var folder = SocketPlace.IsPackaged(options.State)
+            ? new GuestFolder($"{NodeOptions.DefaultState}/guests", "", MayUseLibvirt: true)
+            : new GuestFolder($"{state}/guests", $"{state}/firmware", MayUseLibvirt: Environment.IsPrivilegedProcess);
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, new SavedGuests(live, Path.Combine(state, "saved")),
             new GuestDefinitions(attachments, poolDisks, new OtherDomains(options.OtherNodes), folder));
