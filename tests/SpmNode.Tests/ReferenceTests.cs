@@ -80,7 +80,8 @@ public sealed partial class ReferenceTests
             var (status, said) = await AskAsync(http, route);
             Assert.True(
                 status == HttpStatusCode.TemporaryRedirect == row["answered by"].StartsWith("SPM", StringComparison.Ordinal),
-                $"{row.Page}:{row.Line}: '{route}' is answered by '{row["answered by"]}', but a node that is not the SPM answers it with {(int)status} {said}. "
+                $"{row.Page}:{row.Line}: '{route}' is answered by '{row["answered by"]}', but a node that is not the SPM answers it with "
+                + $"{(int)status} {said}. "
                 + "A cell that begins with SPM means: other nodes redirect it.");
         }
     }
@@ -89,9 +90,12 @@ public sealed partial class ReferenceTests
     public void Requests_and_replies_that_the_page_names_exist()
     {
         var known = typeof(Refusal).Assembly.GetTypes().Select(type => type.Name).ToHashSet();
-        var named = ReferencePage.Rows("route").SelectMany(row => row.Code("body").Concat(row.Code("reply")).Where(code => char.IsAsciiLetterUpper(code[0])).Select(code => (row.Page, row.Line, code))).ToList();
+        var named = ReferencePage.Rows("route")
+            .SelectMany(row => row.Code("body").Concat(row.Code("reply")).Where(code => char.IsAsciiLetterUpper(code[0]))
+            .Select(code => (row.Page, row.Line, code))).ToList();
         Assert.NotEmpty(named);
-        Assert.All(named, one => Assert.True(known.Contains(one.code), $"{one.Page}:{one.Line}: there is no `{one.code}` in src/Contracts: write what it is called now."));
+        Assert.All(named, one => Assert.True(
+            known.Contains(one.code), $"{one.Page}:{one.Line}: there is no `{one.code}` in src/Contracts: write what it is called now."));
     }
 
     [Fact]
@@ -121,7 +125,8 @@ public sealed partial class ReferenceTests
             rows.Select(row => $"{row.Code("key").Single()}: {row["type"]}, default {row.Code("default").SingleOrDefault() ?? "–"}"));
         Same(
             "options of 'spm node' beside the key that each sets", "the table of settings",
-            SpmVerb.All.Single(verb => verb.Name == "node").Options.Select(NameOf).Where(name => name != "--config"), rows.SelectMany(row => row.Code("option")));
+            SpmVerb.All.Single(verb => verb.Name == "node").Options.Select(NameOf).Where(name => name != "--config"),
+            rows.SelectMany(row => row.Code("option")));
     }
 
     [Fact]

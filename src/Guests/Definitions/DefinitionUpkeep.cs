@@ -65,7 +65,8 @@ sealed class DefinitionUpkeep(
         }
     }
 
-    Task SaveAllAsync() => Task.WhenAll(store.Seen.Where(guest => runs.IsDue(guest.Uuid)).Select(guest => TryAsync(guest, Saving, async () =>
+    Task SaveAllAsync() =>
+        Task.WhenAll(store.Seen.Where(guest => runs.IsDue(guest.Uuid)).Select(guest => TryAsync(guest, Saving, async () =>
     {
         try
         {

@@ -8,7 +8,8 @@ namespace OvirtSpm.SpmNode.Domains;
 static class EveryDomain
 {
     /// <returns>The exit code; null if the command is for one domain.</returns>
-    public static async Task<int?> TryRunAsync(TypedCommand command, DomainScope scope, DomainRoute route, Func<ParseResult, Task<int>> invoke)
+    public static async Task<int?> TryRunAsync(
+        TypedCommand command, DomainScope scope, DomainRoute route, Func<ParseResult, Task<int>> invoke)
     {
         async Task<Result> RunAsync(DomainNode domain)
         {

@@ -19,7 +19,10 @@ using ProducesDefaultResponseTypeAttribute = Microsoft.AspNetCore.Mvc.ProducesDe
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
-/// <summary>Makes the OpenAPI document: routes, parameters, bodies and roles as the built application has them, replies and texts as <c>docs/reference-api.md</c> has them.</summary>
+/// <summary>
+/// Makes the OpenAPI document: routes, parameters, bodies and roles as the built application has them, replies and texts as
+/// <c>docs/reference-api.md</c> has them.
+/// </summary>
 static partial class ApiDocumentMaker
 {
     const string Json = "application/json", Bytes = "application/octet-stream", Token = "token";

@@ -24,7 +24,8 @@ static partial class ReferencePage
     /// <param name="Table">The heading of the first column.</param>
     public sealed record Row(string Table, string Page, int Line, IReadOnlyDictionary<string, string> Cells)
     {
-        public string this[string column] => Cells.TryGetValue(column, out var text) ? text : throw new KeyNotFoundException($"{Page}:{Line}: the table '{Table}' has no column '{column}'");
+        public string this[string column] => Cells.TryGetValue(column, out var text)
+            ? text : throw new KeyNotFoundException($"{Page}:{Line}: the table '{Table}' has no column '{column}'");
 
         /// <summary>What is set as code in a cell.</summary>
         public IReadOnlyList<string> Code(string column) => [.. CodeSpan().Matches(this[column]).Select(span => span.Groups[1].Value)];
@@ -47,7 +48,8 @@ static partial class ReferencePage
             else
             {
                 var cells = Cells(lines[at]);
-                Assert.True(cells.Length == columns.Length, $"{page}:{at + 1}: {cells.Length} cells below {columns.Length} columns; a | inside a cell is written \\|");
+                Assert.True(cells.Length == columns.Length,
+                    $"{page}:{at + 1}: {cells.Length} cells below {columns.Length} columns; a | inside a cell is written \\|");
                 yield return new Row(columns[0], page, at + 1, columns.Zip(cells).ToDictionary(pair => pair.First, pair => pair.Second));
             }
         }
