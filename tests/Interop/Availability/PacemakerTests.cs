@@ -136,7 +136,8 @@ public sealed class PacemakerTests
         await rack.A.RefusedAsync("spm host evacuate hosta --to hostb", "crm node standby hosta");
         await rack.A.DoAsync("crm_standby -N hosta -v on");
         await guest.RunsOnAsync(rack.B);
-        await rack.A.DoAsync("crm_standby -N hosta -v off");
+        // Pacemaker abandons a migration if its source leaves standby before the last step.
+        await rack.A.DoAsync("crm_resource --wait; crm_standby -N hosta -v off");
         await rack.SettledAsync(guest, rack.B);
 
         await Task.WhenAll(rack.A.DoAsync("kill $(cat /run/node.pid)"), rack.B.DoAsync("kill $(cat /run/node.pid)"));
