@@ -68,7 +68,7 @@ public class MemberRecordTests
     [Fact]
     public void What_later_programs_add_is_not_looked_at()
     {
-        Assert.Equal(RecordError.None, MemberRecord.TryParse(Resealed(bytes => bytes[69] = bytes[208] = bytes[511] = 1), Pool, 7, out var parsed));
+        Assert.Equal(RecordError.None, MemberRecord.TryParse(Resealed(bytes => bytes[71] = bytes[208] = bytes[511] = 1), Pool, 7, out var parsed));
         Assert.Equal(Example, parsed);
         Assert.Equal(RecordError.None, MemberRecord.TryParse(Resealed(bytes => bytes[139] = 2), Pool, 7, out parsed));
         Assert.Equal(("", 0, Key), (parsed!.Address, parsed.Port, parsed.Key));

@@ -42,9 +42,9 @@ public class Version4Tests
     }
 
     [Fact]
-    public void Neither_version_takes_the_others_size_for_its_own()
+    public void Both_versions_read_SIZE_but_only_version_5_reads_CAP()
     {
-        Assert.Equal((SlotError.MissingKey, "CAP"), (Read(Text, version: 5).Error, Read(Text, version: 5).Key));
+        Assert.Equal(10737418240, Read(Text, version: 5).Slot?.CapacityBytes);
         Assert.Equal((SlotError.MissingKey, "SIZE"), (Read(Text.Replace("SIZE=", "CAP=", StringComparison.Ordinal), version: 4).Error, "SIZE"));
         Assert.Equal(SlotError.BadValue, Read(Text.Replace("SIZE=20971520", "SIZE=9223372036854775807", StringComparison.Ordinal), version: 4).Error);
     }

@@ -110,7 +110,7 @@ public class VolumeSlotTests
     [InlineData("CAP=10737418240", "CAP=-1", SlotError.BadValue, "CAP")]
     [InlineData("CAP=10737418240", "CAP=9223372036854775807", SlotError.BadValue, "CAP")]
     [InlineData("CAP=10737418240", "CAP=99999999999999999999999", SlotError.BadValue, "CAP")]
-    [InlineData("CAP=10737418240", "SIZE=1", SlotError.MissingKey, "CAP")]
+    [InlineData("CAP=10737418240", "LENGTH=1", SlotError.MissingKey, "CAP")]
     [InlineData("CAP=10737418240", "CAP=1\nCAP=2", SlotError.DuplicateKey, "CAP")]
     [InlineData("GEN=3", "GEN=1000", SlotError.BadValue, "GEN")]
     [InlineData("SEQ=7", "SEQ=4294967296", SlotError.BadValue, "SEQ")]
