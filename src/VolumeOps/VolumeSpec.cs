@@ -33,6 +33,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// </summary>
     public bool IsCompaction => Mark is { Kind: LiveKind.Overlay, Text: SnapshotLabel.Compaction };
 
+    /// <summary>The overlay of a compaction has none, because QEMU before 8.2 aborts when it pulls into a partly written cluster.</summary>
+    public bool HasSubclusters(SpaceTags rules) => rules.UsesSubclusters && !IsCompaction;
+
     /// <inheritdoc cref="CreateVolumeRequest.Devices"/>
     public IReadOnlyList<string>? Devices { get; init; }
 

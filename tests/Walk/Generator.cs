@@ -20,7 +20,7 @@ sealed class Generator
         names.UnionWith([.. essential, .. Operation.All.Where(one => names.Contains(one.Name)).Select(one => one.After).OfType<string>()]);
         names.ExceptWith(without);
         enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
-        Layout = new Layout(kind, takeover, messages, names.Contains(Discards), names.Contains(LongOutages));
+        Layout = new Layout(kind, takeover, messages, names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed));
     }
 
     public static IEnumerable<string> Names => [Discards, LongOutages, .. Operation.All.Select(operation => operation.Name)];

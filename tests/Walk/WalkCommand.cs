@@ -80,7 +80,7 @@ static class WalkCommand
         }
         Environment.CurrentDirectory = directory;
         var generator = new Generator(parsed.GetValue(seed), parsed.GetValue(only)!, parsed.GetValue(without)!, tested);
-        var pool = new Pool(tested, generator.Layout with { Subclusters = int.IsOddInteger(parsed.GetValue(seed)) });
+        var pool = new Pool(tested, generator.Layout);
         var count = parsed.GetValue(steps) ?? recorded?.Count;
         var limit = parsed.GetValue(minutes) ?? (count is null ? 5 : double.MaxValue);
         Console.WriteLine($"seed {parsed.GetValue(seed)} in {directory}: {generator}");

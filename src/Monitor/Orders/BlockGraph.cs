@@ -11,7 +11,8 @@ public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPers
 /// <param name="FileNode">The node that has the socket, device or file open.</param>
 /// <param name="Path">The path of that socket, device or file; empty for other protocols.</param>
 /// <param name="KeepsBitmaps">The image can store persistent bitmaps (qcow2 version 3).</param>
-public sealed record OpenImage(string Node, string FileNode, string Path, string Format, long SizeBytes, bool ReadOnly, bool KeepsBitmaps, IReadOnlyList<DirtyBitmap> Bitmaps);
+public sealed record OpenImage(string Node, string FileNode, string Path, string Format, long SizeBytes, bool ReadOnly, bool KeepsBitmaps,
+    IReadOnlyList<DirtyBitmap> Bitmaps, bool HasSubclusters = false);
 
 /// <summary>The backing chain of a QEMU device or export.</summary>
 /// <param name="Root">The node that the device or export is attached to. It may be a filter above the first image.</param>
@@ -63,12 +64,13 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
     private static OpenImage ReadImage(JsonElement node, JsonElement bottom)
     {
         var file = new NodeDescription(bottom.Text("node-name") ?? "", bottom.Text("drv") ?? "", bottom.Text("file") ?? "", false, null);
+        var qcow2 = node.Member("image")?.Member("format-specific")?.Member("data");
         return new(
             node.Text("node-name") ?? "", file.NodeName, file.OpenPath ?? "", node.Text("drv") == "qcow2" ? "qcow2" : "raw",
-            node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), node.Member("image")?.Member("format-specific")?.Member("data")?.Text("compat") == "1.1",
+            node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), qcow2?.Text("compat") == "1.1",
             [
                 .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(
                     bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))),
-            ]);
+            ], qcow2?.Flag("extended-l2") == true);
     }
 }

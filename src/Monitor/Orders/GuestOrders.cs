@@ -54,6 +54,12 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
     /// <returns>running, paused, io-error, inmigrate, postmigrate…</returns>
     public async Task<string> RunStatusAsync() => (await RunAsync("query-status")).Text("status") ?? "unknown";
 
+    public async Task<Version> VersionAsync()
+    {
+        var qemu = (await RunAsync("query-version")).Member("qemu");
+        return new((int)(qemu?.Number("major") ?? 0), (int)(qemu?.Number("minor") ?? 0));
+    }
+
     /// <summary>Queries the state of the latest migration to or from this QEMU.</summary>
     public async Task<(string Status, double Progress, string? Error)> MigrationAsync()
     {

@@ -23,7 +23,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         if (wanted.Format == VolumeFormat.Cow)
         {
             var parent = origin is ImageOrigin.On { Parent: var below }
-                ? new ParentName(below.Name, below.Slot!.Format, work.Rules.UsesSubclusters) : null;
+                ? new ParentName(below.Name, below.Slot!.Format, wanted.HasSubclusters(work.Rules)) : null;
             await imager.CreateCowAsync(wanted.Name, target.Segments, wanted.CapacityBytes, work.MayWrite, parent);
         }
         switch (origin)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Interop.Nbd;
 using OvirtSpm.SpmNode.Cli;
 namespace OvirtSpm.Interop.Live;
@@ -76,6 +77,36 @@ public sealed class TransferCostTests
         await pool.SpmAsync($"volume restore {At("backups")} --alias trimmed");
         await pool.SpmAsync($"volume export trimmed {At("out")} --format raw");
         await NbdTool.RunAsync("qemu-io", "-f", "raw", "-c", "read -P 0 1G 1M", At("out"));
+    }
+
+    [Theory]
+    [InlineData("block")]
+    [InlineData("file")]
+    public async Task A_guest_survives_pulls_in_a_domain_with_subclusters(string kind)
+    {
+        await using var started = pool = await LivePool.StartAsync(kind, hosts: 1, ioTimeout: 3, "db");
+        await pool.SpmAsync("domain set --subclusters on");
+        await WriteAsync("write -P 1 8M 2M");
+        await pool.Guest.StartAsync(pool.Host);
+        await pool.Guest.AskAsync("stop");
+
+        // A compaction continues from the snapshot of an interrupted one, so this write precedes its pull.
+        await pool.SpmAsync($"snapshot create db --name {SnapshotLabel.Compaction}");
+        await pool.Guest.IoAsync("write -P 2 8200k 4k");
+        await pool.SpmAsync("volume compact db");
+
+        await pool.SpmAsync("snapshot create db --name one");
+        await pool.Guest.IoAsync("write -P 3 8208k 4k");
+        if (await Record.ExceptionAsync(() => pool.SpmAsync("snapshot delete db one --pull")) is { } refused)
+        {
+            Assert.Contains("QEMU before 8.2", refused.Message);
+            await pool.SpmAsync("snapshot delete db one");
+        }
+        await BackUpAsync();
+        await pool.SpmAsync($"volume restore {At("backups")} --alias copy");
+        await pool.SpmAsync($"volume export copy {At("out")} --format raw");
+        await NbdTool.RunAsync(
+            "qemu-io", "-f", "raw", "-c", "read -P 2 8200k 4k", "-c", "read -P 1 8204k 4k", "-c", "read -P 3 8208k 4k", At("out"));
     }
 
     string At(string name) => pool.Cluster.Run.At(name);

@@ -28,7 +28,9 @@ static class ChainOperations
 
     static void DeleteSnapshot(Operator user, Disk disk)
     {
-        var (snapshot, live) = (user.Random.Pick(disk.Snapshots), $"{user.Maybe("--pull")} {user.Maybe("--speed 16M")}");
+        // QEMU before 8.2 cannot pull into subclusters.
+        var pull = user.Pool.Layout.Subclusters ? "" : "--pull";
+        var (snapshot, live) = (user.Random.Pick(disk.Snapshots), $"{user.Maybe(pull)} {user.Maybe("--speed 16M")}");
         disk.Extended = null;
         user.Finish(() => $"snapshot delete {disk} {snapshot.Name} {(disk.IsRunning ? live : "")}",
             () => IsGone(user, disk, snapshot.Name));

@@ -20,6 +20,11 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                     $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
                     + "it. Use --pull, or merge while no guest is running.");
         }
+        if (merge.Pull && disk.Chain.Images[depth].HasSubclusters && await guest.Orders.VersionAsync() < new Version(8, 2))
+        {
+            throw Refusal.Unsupported($"volume {upper.Name} has subclusters, and QEMU before 8.2 can crash when it pulls into such a "
+                + $"volume. {(parentCannotGrow ? "Repeat the command while the guest is off." : "Omit --pull.")}");
+        }
         // Skip the estimate for a resumed commit, which waits for space instead, and for a commit into a template, which the SPM refuses.
         if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
             && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))

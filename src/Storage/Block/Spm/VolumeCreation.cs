@@ -236,7 +236,7 @@ sealed class VolumeCreation(
         {
             case (ImageOrigin.On { Parent: var parent }, _):
                 await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite,
-                    new ParentName(parent.Name, parent.Slot!.Format, work.Rules.UsesSubclusters));
+                    new ParentName(parent.Name, parent.Slot!.Format, wanted.HasSubclusters(work.Rules)));
                 break;
             case (ImageOrigin.CopyOf { Chain: var chain }, _):
                 var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);
