@@ -100,5 +100,6 @@ sealed class RequestDeduplicator(OperationJournal journal)
     static bool IsKind(OperationKind done, OperationKind asked) =>
         done == asked || (done, asked) is (OperationKind.ExtendRaw, OperationKind.Extend) or (OperationKind.RemoveWiped, OperationKind.Remove);
 
-    static Refusal OtherKind(RequestId id) => Refusal.Invalid($"request id {id} was already used for another request. Use a new id.");
+    public static Refusal OtherKind(RequestId id) =>
+        Refusal.Invalid($"request id {id} was already used for another request. Use a new id.");
 }

@@ -38,4 +38,12 @@ public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
     public RequestId AfterRollback() => this with { Instance = new Guid(SHA256.HashData(Instance.ToByteArray()).AsSpan(0, 16)) };
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Instance:N}.{Counter}");
+
+    /// <summary>A repeated request gets the same UUID, and so creates one volume or starts one guest task.</summary>
+    public static Guid UuidOf(string request)
+    {
+        var bytes = System.Security.Cryptography.SHA256.HashData(System.Text.Encoding.UTF8.GetBytes(request));
+        (bytes[6], bytes[8]) = ((byte)(bytes[6] & 0x0F | 0x40), (byte)(bytes[8] & 0x3F | 0x80));
+        return new Guid(bytes.AsSpan(0, 16), bigEndian: true);
+    }
 }

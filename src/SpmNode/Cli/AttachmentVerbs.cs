@@ -21,7 +21,8 @@ static class AttachmentVerbs
         };
         var qmp = new Option<string>("--qmp") { Description = "full path of the guest's QMP socket, which the node polls" };
         var command = new Command("attach", "Make a disk usable on the node's host for a VM manager, and print its URI. "
-            + "An idle attachment on another host gives way.") { disk, readOnly, incoming, qmp, on, url, json };
+            + "A thin disk is served as a qcow2 image. An idle attachment on another host gives way.")
+            { disk, readOnly, incoming, qmp, on, url, json };
         command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);

@@ -99,7 +99,7 @@ static class BackupVerbs
             var hasOneTarget = string.IsNullOrEmpty(parsed.GetValue(to)) == parsed.GetValue(serve);
             if (!hasOneTarget || work is { Disks: [], Guest: null })
             {
-                throw Refusal.Invalid("specify disks or --guest, and either --to or --serve.");
+                throw Refusal.Invalid("specify disks or --guest, and either --to DIRECTORY or --serve.");
             }
             await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
             return 0;

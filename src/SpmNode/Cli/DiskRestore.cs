@@ -42,7 +42,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         {
             return await RecreateAsync(chosen, volumes);
         }
-        Note($"creating a new disk, because {obstacle}");
+        Note($"creating a new disk, because {obstacle}" + (alias is null ? "; 'spm disk rename' gives it a name" : ""));
         return await ImportAsync(chosen, NewVolume(alias));
     }
 

@@ -19,7 +19,7 @@ sealed class DiskClone(DiskRunner runner)
             // The content that a restore has replaced is named like a snapshot, but is not in the chain.
             return await CopyAsync(Find(wanted)
                 ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
-                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. 'spm snapshot list' shows its snapshots."));
+                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {disk.Name}'."));
         }
         var top = disk.Top;
         if (Find(Snapshot) is not null)

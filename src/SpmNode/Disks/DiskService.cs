@@ -84,7 +84,7 @@ sealed class DiskService(INodeService node, string self) : IDiskService
             DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
             _ => (request.Disk, ""),
         };
-        var digest = $"{DiskSteps.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
+        var digest = $"{RequestId.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
         var others = await PoolHosts.TasksAsync(own, host => host.DiskTasksAsync());
         if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
         {

@@ -1,5 +1,4 @@
-using System.Security.Cryptography;
-using System.Text;
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.VolumeOps.Live;
 
@@ -13,16 +12,10 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
 
     public static string NewId() => new RequestIds(0, Guid.NewGuid()).Next();
 
-    /// <summary>A repeated request gets the same UUID, and so creates one volume or starts one guest task.</summary>
-    public static Guid UuidOf(string request)
-    {
-        var bytes = SHA256.HashData(Encoding.UTF8.GetBytes(request));
-        (bytes[6], bytes[8]) = ((byte)(bytes[6] & 0x0F | 0x40), (byte)(bytes[8] & 0x3F | 0x80));
-        return new Guid(bytes.AsSpan(0, 16), bigEndian: true);
-    }
-
     public Task<TaskReply> BeginAsync(DiskRequest request) => (request with { Request = request.Request ?? NewId() }) switch
     {
+        CreateDiskRequest { SizeBytes: 0, Template: null } or ResizeDiskRequest { SizeBytes: 0 } =>
+            throw Refusal.Invalid("the size ('sizeBytes') is missing or zero."),
         CreateDiskRequest asked => CreateAsync(asked),
         ResizeDiskRequest asked => ResizeAsync(asked),
         SnapshotDiskRequest asked => SnapshotAsync(asked with { Name = SnapshotList.Checked(asked.Name, "snapshot") }),
@@ -36,14 +29,15 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
 
     /// <summary>The request for a new thin disk, after checking its name.</summary>
     public async Task<CreateVolumeRequest> NewDiskAsync(string? name, string id) =>
-        new($"{UuidOf(id)}", null, 0, "cow", await catalog.CheckNameAsync(name, $"{UuidOf(id)}"), Request: id, Unique: true);
+        new($"{RequestId.UuidOf(id)}", null, 0, "cow", await catalog.CheckNameAsync(name, $"{RequestId.UuidOf(id)}"),
+            Request: id, Unique: true);
 
     /// <summary>Sends the work to the node of the guest that writes to the disk or, if there is none, the change to the SPM.</summary>
     public async Task<TaskReply> ChooseAsync(DiskRequest asked, GuestWork live, Func<VolumeChange> stopped)
     {
         string? advice = null;
         await using var running = await RunningGuest.TryBeginAsync(
-            (pool as NodeClient)?.Address, live with { Id = UuidOf(asked.Request!), Disks = live.Disks ?? [asked.Disk] },
+            (pool as NodeClient)?.Address, live with { Id = RequestId.UuidOf(asked.Request!), Disks = live.Disks ?? [asked.Disk] },
             advise: text => advice = text);
         try
         {
@@ -109,7 +103,8 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
     async Task<TaskReply> ProtectAsync(ProtectDiskRequest asked)
     {
         // A protected volume may have become the parent of another since.
-        var top = await (asked.On ? catalog.FindAsync(asked.Disk) : pool.AskAsync(new GetVolumeRequest(asked.Disk)));
+        var top = !asked.On && await pool.AskAsync(new GetVolumeRequest(asked.Disk)) is { Protected: true } labeled
+            ? labeled : await catalog.FindAsync(asked.Disk);
         if (pool is NodeClient node)
         {
             // The SPM checks this too, but an older one would only report that it cannot read the request.
@@ -119,8 +114,32 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         return await AskSpmAsync(new VolumeChange.Protect(asked.On) { Volume = top.Volume, Request = asked.Request });
     }
 
-    async Task<TaskReply> DeleteAsync(DeleteDiskRequest asked) =>
-        await catalog.FindAsync(asked.Disk) is var top && top.Role == "template" && !asked.Wipe && await IsLocalAsync()
+    async Task<TaskReply> DeleteAsync(DeleteDiskRequest asked)
+    {
+        VolumeReply top;
+        try
+        {
+            top = await catalog.FindAsync(asked.Disk);
+        }
+        catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
+        {
+            return await DeletedBeforeAsync(asked) ?? throw Refusal.NotFound(gone.Message);
+        }
+        return top.Role == "template" && !asked.Wipe && await IsLocalAsync()
             ? Done(asked.Request, "delete", await pool.AskAsync(new ForgetTemplateRequest(top.Volume)))
             : await AskSpmAsync(new DeleteVolumeRequest(top.Volume, asked.Request, asked.Wipe, asked.Discard, WithSnapshots: true));
+    }
+
+    /// <summary>R24: the SPM recognizes a repeated deletion by its id alone.</summary>
+    async Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked)
+    {
+        try
+        {
+            return await AskSpmAsync(new DeleteVolumeRequest($"{Guid.NewGuid()}", asked.Request), waits: true);
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
+        {
+            return null;
+        }
+    }
 }

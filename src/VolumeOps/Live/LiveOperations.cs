@@ -57,9 +57,10 @@ sealed class LiveOperations
     }
 
     public Task<VolumeInfo> TakeSnapshotAsync(VolumeChange.CreateSnapshot asked) =>
-        RunOfflineAsync(operation => Stopped.TakeAsync(asked, operation));
+        RunOfflineAsync(asked, operation => Stopped.TakeAsync(asked, operation));
 
-    public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) => RunOfflineAsync(operation => Stopped.RevertAsync(asked, operation));
+    public Task<VolumeInfo> RevertAsync(VolumeChange.Revert asked) =>
+        RunOfflineAsync(asked, operation => Stopped.RevertAsync(asked, operation));
 
     /// <remarks>The copy is not serialized with other steps, so they do not wait for it.</remarks>
     public async Task<VolumeInfo> PullAsync(VolumeChange.Pull asked, IProgress<double>? progress)
@@ -162,14 +163,20 @@ sealed class LiveOperations
         return null;
     }
 
-    async Task<VolumeInfo> RunOfflineAsync(Func<ulong, Task<Guid>> begin)
+    async Task<VolumeInfo> RunOfflineAsync(VolumeChange asked, Func<ulong, Task<Guid>> begin)
     {
         var (operation, top) = (NewOperation(), Guid.Empty);
         await SerializedAsync(async () =>
         {
             try
             {
-                top = await begin(operation);
+                top = (StoppedSnapshots.TopOf(asked) is { } uuid ? work.Find(uuid) : null) switch
+                {
+                    null => await begin(operation),
+                    { IsUsable: true, Mark: null } earlier => earlier.Uuid,
+                    _ => throw Refusal.Conflict($"request {asked.Request} was interrupted, and the SPM is completing it or rolling it "
+                        + "back. Try again in a few seconds.").Because(LiveMarks.Busy),
+                };
             }
             finally
             {

@@ -6,6 +6,13 @@ namespace OvirtSpm.VolumeOps.Live;
 sealed class StoppedSnapshots(
     ImageWork work, LiveMarking marking, LiveConclusion conclusion, ImageDrift drift, IVolumeImager imager, IChoice choice)
 {
+    /// <summary>R24: the new top's UUID follows from the request, so its existence shows that the request has run.</summary>
+    public static Guid? TopOf(VolumeChange asked) => asked.Request is not { } id ? null : RequestId.UuidOf(asked switch
+    {
+        VolumeChange.Revert revert => $"{id}\nrevert\n{asked.Volume}\n{revert.Snapshot}",
+        _ => $"{id}\nsnapshot\n{asked.Volume}\n{((VolumeChange.CreateSnapshot)asked).Snapshot}",
+    });
+
     /// <returns>The new top of the first disk.</returns>
     public async Task<Guid> TakeAsync(VolumeChange.CreateSnapshot asked, ulong operation)
     {
@@ -32,7 +39,8 @@ sealed class StoppedSnapshots(
                     async () => WithTables(await imager.Content.DataBytesAsync(work.Layer(thin))), $"volume {disk.Name} was not compacted");
             }
         }
-        var tops = await Task.WhenAll(disks.Select(disk => marking.OverlayAsync(new NewLayer(disk.Uuid, RandomIdentity.Guid(choice), 0), disk, mark)));
+        var tops = await Task.WhenAll(disks.Select((disk, index) => marking.OverlayAsync(
+            new NewLayer(disk.Uuid, (index == 0 ? TopOf(asked) : null) ?? RandomIdentity.Guid(choice), 0), disk, mark)));
         await conclusion.NameSnapshotAsync(tops[0]);
         return tops[0].Uuid;
     }
@@ -62,7 +70,7 @@ sealed class StoppedSnapshots(
         var mark = new LiveMark(LiveKind.Revert, 0, operation, disk.Name);
         await using var hold = await work.HoldAsync(newer);
         await drift.FollowAsync(work.Find(snapshot.Name));
-        var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, RandomIdentity.Guid(choice), 0), disk, mark);
+        var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, TopOf(asked) ?? RandomIdentity.Guid(choice), 0), disk, mark);
         await conclusion.MarkSpareAsync(disk, mark);
         return top.Uuid;
     }

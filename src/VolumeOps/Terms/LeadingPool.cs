@@ -116,8 +116,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         handlers = handlers
             .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateOnceAsync(asked, null, progress, stop))
             .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
-            .On(async (VolumeChange.CreateSnapshot asked) => Describe(await Claims.RunAsync(() => live.TakeSnapshotAsync(asked))))
-            .On(async (VolumeChange.Revert asked) => Describe(await Claims.RunAsync(() => live.RevertAsync(asked))))
+            .On((VolumeChange.CreateSnapshot asked) => AddTopOnceAsync(asked, () => live.TakeSnapshotAsync(asked)))
+            .On((VolumeChange.Revert asked) => AddTopOnceAsync(asked, () => live.RevertAsync(asked)))
             .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) =>
                 Describe(await Claims.RunAsync(() => live.PullAsync(asked, progress))))
             .On((RefreshVolumeRequest asked) => Task.FromResult(Describe(ImageResize.CheckPlanned(work, asked))))
@@ -196,6 +196,20 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         // H9: a new raw disk could otherwise read the TPM's keys from the freed extents.
         await parts.Handlers.AnswerAsync(new DeleteVolumeRequest(volume.Volume, Wipe: true), null, CancellationToken.None);
         return volume;
+    }
+
+    /// <summary>R24: a repeated snapshot or revert is recognized by the volume that it created, and later by the journal.</summary>
+    async Task<VolumeReply> AddTopOnceAsync(VolumeChange asked, Func<Task<VolumeInfo>> add)
+    {
+        var hasId = RequestId.TryParse(asked.Request, out var id);
+        if (hasId && journal.Find(id).Answer is { } answer)
+        {
+            return answer.Volume == StoppedSnapshots.TopOf(asked)
+                ? await CreatedBefore(answer.Volume) : throw RequestDeduplicator.OtherKind(id);
+        }
+        var top = await Claims.RunAsync(add);
+        journal.Enqueue(hasId ? [new JournalRecord.Answered(id, OperationKind.Create, top.Uuid, OperationOutcome.Done)] : []);
+        return Describe(top);
     }
 
     Task<VolumeReply> CreatedBefore(Guid volume) =>

@@ -46,6 +46,37 @@ public sealed class DiskTests
     [Theory]
     [InlineData("block")]
     [InlineData("file")]
+    public async Task R24_a_repeated_snapshot_revert_or_deletion_takes_effect_once(string kind)
+    {
+        await using var pool = await LivePool.StartAsync(kind, 1, "db");
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        var (disk, client) = ($"{pool.Host.Url}/v1/disks/db", $"0.{Guid.NewGuid():N}");
+        static async Task<string> VolumeAsync(Task<HttpResponseMessage> call)
+        {
+            using var response = await call;
+            Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
+            return (await response.Content.ReadFromJsonAsync<TaskReply>(WireJson.Options))!.Volume;
+        }
+        Task<string> SnapshotAsync() => VolumeAsync(http.PostAsJsonAsync($"{disk}/snapshots", new { name = "s", request = $"{client}.1" }));
+        Task<HttpResponseMessage> RevertAsync() => http.PostAsJsonAsync($"{disk}/revert", new { snapshot = "s", request = $"{client}.2" });
+        Task<string> DeleteAsync() => VolumeAsync(http.DeleteAsync($"{disk}?request={client}.3"));
+
+        Assert.Equal(await SnapshotAsync(), await SnapshotAsync());
+        var reverted = await VolumeAsync(RevertAsync());
+        Assert.Equal(reverted, await VolumeAsync(RevertAsync()));
+
+        // The compaction deletes the volume that the revert created.
+        await pool.SpmAsync("disk compact db");
+        await pool.SpmAsync("disk snapshot db later");
+        using var late = await RevertAsync();
+        Assert.Contains("has since been deleted", await late.Content.ReadAsStringAsync());
+        await pool.RefusedAsync("disk unprotect db@later", "is a snapshot");
+        Assert.Equal(await DeleteAsync(), await DeleteAsync());
+    }
+
+    [Theory]
+    [InlineData("block")]
+    [InlineData("file")]
     public async Task Every_way_to_delete_or_revert_a_protected_disk_is_refused(string kind)
     {
         await using var pool = await LivePool.StartAsync(kind, 1);
