@@ -14,9 +14,10 @@ public sealed class CliWrongInputTests
     static readonly Mistake[] Mistakes =
     [
         Size("0", "zero"), Size("-1", "negative"), Size("-8G", "negative"), Size("abc", "not a number"), Size("1.5", "whole number of bytes"),
-        Size("9000T", "64 TiB"), Size("8GB", "unknown unit"), Size(" ", "no size"), Size("9999999999999999999999999", "64 TiB"),
+        Size("9000T", "64 TiB"), Size("8GB", "write 8G"), Size(" ", "no size"), Size("9999999999999999999999999", "64 TiB"),
         Size("99999999999999999999999999999999"),
-        Size("1e9", "unknown unit"), Size("0x10", "unknown unit"), Size("1,5G", "unknown unit"), Size(new string('9', 5000), "not a number"), Size("NaN", "not a number"), Size("8 G G", "unknown unit"),
+        Size("1e9", "unknown unit"), Size("0x10", "unknown unit"), Size("1,5G", "write 1.5G"),
+        Size(new string('9', 5000), "not a number"), Size("NaN", "not a number"), Size("8 G G", "unknown unit"),
         new(["volume", "create"], 2, "--size"),
         new(["volume", "create", "--size", "1G", "--format", "vmdk"], 2, "vmdk"),
         new(["volume", "create", "--size", "1G", "--uuid", "12345"], 2, "not a uuid"),
