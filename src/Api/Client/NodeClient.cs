@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
+using System.Text.Json;
 using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Api.Client;
@@ -350,6 +351,6 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     }, once);
 
     Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, bool once = false) => calls.AskAsync(path, ask, async content =>
-        await content.ReadFromJsonAsync<T>(WireJson.Options) ?? throw Refusal.Unavailable(
+        JsonSerializer.Deserialize<T>(await content.ReadAsByteArrayAsync(), WireJson.Options) ?? throw Refusal.Unavailable(
             $"{calls.Node}{path} returned an empty response."), once);
 }

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -6,18 +5,18 @@ namespace OvirtSpm.Api.Http;
 
 /// <summary>Addresses one of the domains that share a host's port: <c>http://HOST:7400/v1/domains/NAME</c>.</summary>
 /// <remarks>Nodes advertise the UUID instead of the name, and repeat it in the TLS server name, by which a gateway routes.</remarks>
-static partial class DomainPath
+static class DomainPath
 {
     public const string Prefix = "/v1/domains/";
 
     /// <returns>The prefix with the domain's name; empty if the path has none.</returns>
-    public static string Of(string path) => Start().Match(path).Value;
+    public static string Of(string path) => NameIn(path) is { Length: > 0 } name ? Prefix + name : "";
 
     /// <summary>The address of the node that a request is for.</summary>
     public static string NodeOf(Uri request) => request.GetLeftPart(UriPartial.Authority) + Of(request.AbsolutePath);
 
     public static string ServerNameFor(Uri? request, string name) =>
-        Guid.TryParse(Start().Match(request?.AbsolutePath ?? "").Groups[1].Value, out var domain) ? $"{domain}.{name}" : name;
+        Guid.TryParse(NameIn(request?.AbsolutePath ?? ""), out var domain) ? $"{domain}.{name}" : name;
 
     /// <summary>The inverse of <see cref="ServerNameFor"/>.</summary>
     public static string WithoutDomain(string serverName) =>
@@ -35,6 +34,5 @@ static partial class DomainPath
         return next(context);
     }
 
-    [GeneratedRegex("^/v1/domains/([^/?]+)")]
-    private static partial Regex Start();
+    static string NameIn(string path) => path.StartsWith(Prefix, StringComparison.Ordinal) ? path[Prefix.Length..].Split('/', '?')[0] : "";
 }
