@@ -22,6 +22,9 @@ interface IMembers
     /// <summary>True if the host at this address is known to use TLS. Plain HTTP must then not be used with it.</summary>
     bool SpeaksTls(string host, int port);
 
+    /// <summary>R38: a view that also recognizes a server whose host id has expired. Use it only to query that host's status.</summary>
+    IMembers WithExpired => this;
+
     /// <summary>Reports a peer that failed authentication.</summary>
     /// <param name="at">The peer's address.</param>
     /// <param name="answers">True if the peer is a server at a host's address; false if it is a client.</param>

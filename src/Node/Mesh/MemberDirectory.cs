@@ -70,10 +70,16 @@ sealed class MemberDirectory(
     /// <summary>
     /// Finds a member by the API address in its host record. Ended generations and other machines' loopback addresses are skipped.
     /// </summary>
-    public MemberRecord? At(string host, int port) => known.Select(copies => copies.Newest).FirstOrDefault(record =>
-        record is { IsClosed: false } && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
-        && HasEndpoint(there.Url, host, port) && !IsOver(new HostGeneration(record.Host, record.Generation))
-        && IsUsableFromHere(record, there.Url));
+    public MemberRecord? At(string host, int port) =>
+        AllAt(host, port).FirstOrDefault(record => !IsOver(new HostGeneration(record.Host, record.Generation)));
+
+    /// <summary>Finds the member at an address whose host id has expired, and has not been released or acquired again.</summary>
+    public MemberRecord? ExpiredAt(string host, int port) => AllAt(host, port).FirstOrDefault(record =>
+        membership.Keeper?.Hosts.Find(record.Host) is { State: HostState.Dead } seen && seen.Generation == record.Generation);
+
+    IEnumerable<MemberRecord> AllAt(string host, int port) => known.Select(copies => copies.Newest).OfType<MemberRecord>().Where(record =>
+        !record.IsClosed && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
+        && HasEndpoint(there.Url, host, port) && IsUsableFromHere(record, there.Url));
 
     static bool HasEndpoint(string url, string host, int port) => Uri.TryCreate(url, UriKind.Absolute, out var uri)
         && uri.Port == port && uri.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase);

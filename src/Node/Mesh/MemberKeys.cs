@@ -4,8 +4,10 @@ namespace OvirtSpm.Node.Mesh;
 
 /// <summary>Authenticates hosts by the keys in their member records.</summary>
 /// <param name="refused">Called with the address of each peer that fails authentication.</param>
-sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, bool> refused) : IMembers
+sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, bool> refused, bool orExpired = false) : IMembers
 {
+    public IMembers WithExpired => new MemberKeys(own, directory, refused, orExpired: true);
+
     public X509Certificate2 Certificate => own.Certificate;
 
     public ValueTask<int?> FindAsync(X509Certificate2 shown) => directory.HostOfAsync(NodeKey.HashOf(shown));
@@ -14,11 +16,13 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public bool IsAnnounced => directory.IsAnnounced;
     public bool IsAt(string host, int port, X509Certificate2 shown) =>
-        directory.At(host, port) is { } there && NodeKey.HashOf(shown) is var key && (there.Key == key || there.NextKey == key);
+        At(host, port) is { } there && NodeKey.HashOf(shown) is var key && (there.Key == key || there.NextKey == key);
 
-    public bool SpeaksTls(string host, int port) => directory.At(host, port) is { SpeaksTls: true };
+    public bool SpeaksTls(string host, int port) => At(host, port) is { SpeaksTls: true };
 
     public void Refuse(string at, bool answers) => refused(at, answers);
 
     public Task DiscoverAsync(string host, int port) => directory.DiscoverAsync(host, port);
+
+    MemberRecord? At(string host, int port) => directory.At(host, port) ?? (orExpired ? directory.ExpiredAt(host, port) : null);
 }

@@ -106,6 +106,24 @@ public sealed class NewMemberTests : IAsyncLifetime
         storage.SetResult();
     }
 
+    [Fact]
+    public async Task R38_only_the_fence_probe_recognizes_a_host_whose_id_has_expired()
+    {
+        await joiner.PublishAsync();
+        await joiner.Directory.RefreshAsync();
+        var port = new Uri(served.Url).Port;
+        Assert.True(joiner.Keys.IsAt("127.0.0.1", port, spm.Key.Certificate));
+
+        // Only the joiner renews its host id.
+        _ = joiner.Member.Keeper!.RunAsync(CancellationToken.None);
+        await clock.PassAsync(joiner.Member, TimeSpan.FromSeconds(90));
+
+        Assert.False(joiner.Keys.IsAt("127.0.0.1", port, spm.Key.Certificate));
+        Assert.True(joiner.Keys.WithExpired.IsAt("127.0.0.1", port, spm.Key.Certificate));
+        Assert.True(joiner.Keys.WithExpired.SpeaksTls("127.0.0.1", port));
+        Assert.False(joiner.Keys.WithExpired.IsAt("127.0.0.1", port, joiner.Key.Certificate));
+    }
+
     async Task ExtendAsync()
     {
         await using var transport = new HttpClusterTransport(Hang.Limit, members: joiner.Keys);
@@ -120,10 +138,10 @@ public sealed class NewMemberTests : IAsyncLifetime
         var member = await clock.JoinAsync(domain, identity);
         var directory = new MemberDirectory(domain, member, () => null, clock);
         var key = NodeKey.Open($"{state.FullName}/{id}", Guid.Empty);
-        return new Host(directory, key, new MemberKeys(key, directory, (_, _) => { }));
+        return new Host(directory, key, new MemberKeys(key, directory, (_, _) => { }), member);
     }
 
-    sealed record Host(MemberDirectory Directory, NodeKey Key, MemberKeys Keys)
+    sealed record Host(MemberDirectory Directory, NodeKey Key, MemberKeys Keys, Membership Member)
     {
         public Task PublishAsync() => Directory.PublishAsync(Key.Hash, "", 0, 0);
     }

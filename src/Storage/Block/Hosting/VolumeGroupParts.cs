@@ -33,7 +33,8 @@ static class VolumeGroupParts
         var mapped = dataPath.Maps;
         var members = new MemberClients(FenceLimit, node.Peers.Members, options.InsecureListen);
         var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
-        var power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), members);
+        var probes = new MemberClients(ViewLimit, node.Peers.Members?.WithExpired, options.InsecureListen);
+        var power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), probes);
         var fences = new FenceRequests(
             domain, membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
