@@ -37,6 +37,7 @@ public sealed class FormerSpmTests
             former.Domain.UnlockTerm();
             var next = await share.LeadAsync(3, cells: true);
             await next.Pool.RecoverOnceAsync();
+            await next.Term.WhenTidyAsync();
             var names = DomainState.Names(share.Path);
             goesOn.SetResult();
             await change;
