@@ -14,7 +14,7 @@ public sealed class NbdServer : IAsyncDisposable
     public const int PathBytesMax = 107;
 
     /// <summary>The socket's send buffer size, which the kernel doubles. A buffer four times as large was measured to be slower.</summary>
-    const int SendBufferBytes = 576 << 10;
+    internal const int SendBufferBytes = 576 << 10;
 
     readonly INbdExport export;
     readonly NbdServerOptions options;

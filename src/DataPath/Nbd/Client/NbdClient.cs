@@ -56,7 +56,8 @@ sealed class NbdClient : IAsyncDisposable
         EndPoint endpoint, string name, string export, bool withMap, CancellationToken stop, string? context = null)
     {
         var socket = endpoint is UnixDomainSocketEndPoint
-            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) : Tcp();
+            ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { SendBufferSize = NbdServer.SendBufferBytes }
+            : Tcp();
         try
         {
             await socket.ConnectAsync(endpoint, stop);
