@@ -98,8 +98,9 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         {
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
-        var (rules, what) = (new FileSpaceRules(term), $"volume {wanted.Name} was not created");
-        using var promised = wanted.IsCompaction ? null : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what);
+        var (rules, what) = (term.SpaceRules, $"volume {wanted.Name} was not created");
+        using var promised = wanted.IsCompaction ? null
+            : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what, wanted.Parent);
         await rules.RefuseFullAsync(
             preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
         await SpaceReserve.AdjustAsync(term.Share);

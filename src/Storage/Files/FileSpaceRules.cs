@@ -5,6 +5,8 @@ sealed class FileSpaceRules(FileTerm term)
 {
     public const long UnitBytes = 1 << 20;
 
+    readonly List<PendingChange> pending = [];
+
     public async Task<PoolSpace> NowAsync()
     {
         var now = await term.Share.SpaceAsync();
@@ -14,12 +16,7 @@ sealed class FileSpaceRules(FileTerm term)
     public static PoolSpace Of(ShareSpace space, SpaceTags rules, long promisedBytes) => new(space.SizeBytes, space.FreeBytes, promisedBytes, rules, UnitBytes);
 
     /// <summary>Sums the allocated sizes of parents and templates, and the maximum sizes of all other volumes.</summary>
-    public static long Promised(IReadOnlyCollection<VolumeInfo> volumes)
-    {
-        var parents = volumes.Select(volume => volume.Parent).ToHashSet();
-        return volumes.Sum(volume => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot
-            ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot)));
-    }
+    public static long Promised(IReadOnlyCollection<VolumeInfo> volumes) => Promised(volumes, []);
 
     public static long MaxBytes(VolumeSlot slot) =>
         slot.Format == VolumeFormat.Cow ? CowSizes.MaximumBytes(slot.ContentBytes(), UnitBytes) : slot.CapacityBytes;
@@ -40,30 +37,49 @@ sealed class FileSpaceRules(FileTerm term)
         }
     }
 
+    /// <summary>Counts a volume's future size against the over-commit limit, until the result is disposed.</summary>
+    /// <param name="parent">A volume that becomes read-only as a result, and so stops growing.</param>
     /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
-    public IDisposable Promise(Guid volume, long bytes, string what)
+    public IDisposable Promise(Guid volume, long bytes, string what, Guid parent = default)
     {
-        if (term.Settings.Space.OvercommitPercent is { } percent)
+        var change = new PendingChange(this, volume, bytes, parent);
+        lock (pending)
         {
-            var size = term.Space.SizeBytes;
-            var now = Promised(term.Volumes.All);
-            var then = now - (term.Volumes.Find(volume) is { Slot: { } slot } ? MaxBytes(slot) : 0) + bytes;
-            var limit = (long)((Int128)size * percent / 100);
-            if (then > limit && then > now)
+            if (term.Settings.Space.OvercommitPercent is { } percent)
             {
-                throw Refusal.NoSpace(
-                    $"{what}: the volumes of this pool may grow to {SizeText.Format(now)}, with this change to {SizeText.Format(then)}; an over-commit of {percent} % of {SizeText.Format(size)} allows {SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
+                var (size, volumes) = (term.Space.SizeBytes, term.Volumes.All);
+                var (now, then) = (Promised(volumes, pending), Promised(volumes, [.. pending, change]));
+                var limit = (long)((Int128)size * percent / 100);
+                if (then > limit && then > now)
+                {
+                    throw Refusal.NoSpace(
+                        $"{what}: the volumes of this pool may grow to {SizeText.Format(now)}, with this change to "
+                        + $"{SizeText.Format(then)}; an over-commit of {percent} % of {SizeText.Format(size)} allows "
+                        + $"{SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
+                }
             }
+            pending.Add(change);
         }
-        return Nothing.Instance;
+        return change;
     }
 
-    sealed class Nothing : IDisposable
+    static long Promised(IReadOnlyCollection<VolumeInfo> volumes, List<PendingChange> changes)
     {
-        public static readonly Nothing Instance = new();
+        var parents = volumes.Select(volume => volume.Parent).Concat(changes.Select(change => change.Parent)).ToHashSet();
+        long BytesOf(VolumeInfo volume) => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot
+            ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot));
+        return volumes.Sum(BytesOf)
+            + changes.Sum(change => Math.Max(0, change.Bytes - volumes.Where(volume => volume.Uuid == change.Volume).Sum(BytesOf)));
+    }
 
+    sealed record PendingChange(FileSpaceRules Rules, Guid Volume, long Bytes, Guid Parent) : IDisposable
+    {
         public void Dispose()
         {
+            lock (Rules.pending)
+            {
+                Rules.pending.Remove(this);
+            }
         }
     }
 }

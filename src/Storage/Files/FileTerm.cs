@@ -34,6 +34,7 @@ sealed class FileTerm : ITerm
     {
         (Domain, Fence, Journal, Settings, this.clock, this.counters, this.onSpace) =
             (domain, fence, journal, settings, clock, counters, onSpace);
+        SpaceRules = new FileSpaceRules(this);
     }
 
     public FileDomain Domain { get; }
@@ -50,6 +51,8 @@ sealed class FileTerm : ITerm
 
     /// <summary>The file system's size and free space at the last poll.</summary>
     public ShareSpace Space { get; private set; }
+
+    public FileSpaceRules SpaceRules { get; }
 
     public uint? Seqno => null;
 

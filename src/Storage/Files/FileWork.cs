@@ -140,7 +140,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override async Task<long?> RawCapacityAsync(VolumeInfo volume) =>
         term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.StatAsync(file.Path))?.SizeBytes / 512 * 512 : null;
 
-    public override IDisposable Promise(Guid volume, long bytes, string what) => new FileSpaceRules(term).Promise(volume, bytes, what);
+    public override IDisposable Promise(Guid volume, long bytes, string what) => term.SpaceRules.Promise(volume, bytes, what);
 
     /// <summary>
     /// F1: replaces the metadata file by a rename. A template also has one in each derived disk's directory; the one in its own directory
