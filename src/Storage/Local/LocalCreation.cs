@@ -59,7 +59,8 @@ sealed class LocalCreation(
             return isRepeatedRequest ? there
                 : throw Refusal.Conflict($"volume {uuid} already exists. Delete it first, or choose another uuid.");
         }
-        await space.RefuseFullAsync(request.Preallocate ? notes.SizeBytes : 0, notes.SizeBytes, $"volume {LocalDescription.Called(notes)} was not created");
+        using var promised = await space.PromiseAsync(
+            request.Preallocate ? notes.SizeBytes : 0, notes.SizeBytes, $"volume {LocalDescription.Called(notes)} was not created");
         await using var draft = origin is null ? await store.CreateAsync(notes, progress, stop)
             : !origin.IsThere ? await store.LinkAsync(origin, notes with { IsLinked = true }) : await store.SnapshotAsync(origin, notes);
         if (outside is not null)

@@ -5,17 +5,37 @@ sealed class LocalSpace(ILocalStore store)
 {
     const long UnitBytes = 1 << 20;
 
+    long pendingBytes;
+
     public async Task<PoolSpace> NowAsync() => Of(await store.SpaceAsync(), await store.ListAsync());
 
     public PoolSpace Of(StoreSpace space, IReadOnlyList<StoredVolume> volumes) =>
         new(space.SizeBytes, space.FreeBytes, volumes.Sum(Promised), store.Settings.Space, UnitBytes);
 
+    /// <summary>Checks that a change fits, and counts it against the over-commit limit until the result is disposed.</summary>
     /// <param name="writtenBytes">The space that is needed immediately.</param>
     /// <param name="promisedBytes">The amount added to the total size that the volumes can grow to.</param>
     /// <param name="what">The start of the error message, such as "volume X was not created".</param>
-    public async Task RefuseFullAsync(long writtenBytes, long promisedBytes, string what)
+    public async Task<IDisposable> PromiseAsync(long writtenBytes, long promisedBytes, string what)
     {
-        var space = await NowAsync();
+        // Read the counter before the volumes, so that a change that finishes in between is not missed.
+        var others = Interlocked.Add(ref pendingBytes, promisedBytes) - promisedBytes;
+        var change = new PendingChange(this, promisedBytes);
+        try
+        {
+            var space = await NowAsync();
+            RefuseFull(space with { PromisedBytes = space.PromisedBytes + others }, writtenBytes, promisedBytes, what);
+            return change;
+        }
+        catch
+        {
+            change.Dispose();
+            throw;
+        }
+    }
+
+    void RefuseFull(PoolSpace space, long writtenBytes, long promisedBytes, string what)
+    {
         if (Math.Max(writtenBytes, UnitBytes) > space.FreeBytes - space.ReserveBytes)
         {
             throw Refusal.NoSpace(
@@ -32,4 +52,9 @@ sealed class LocalSpace(ILocalStore store)
     }
 
     static long Promised(StoredVolume volume) => !volume.IsThere ? 0 : volume.Notes.IsTemplate ? volume.AllocatedBytes : Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes);
+
+    sealed class PendingChange(LocalSpace space, long bytes) : IDisposable
+    {
+        public void Dispose() => Interlocked.Add(ref space.pendingBytes, -bytes);
+    }
 }

@@ -270,7 +270,8 @@ sealed class LocalStoragePool : IWorkingPool
         if (size != volume.Notes.SizeBytes)
         {
             var more = size - volume.Notes.SizeBytes;
-            await space.RefuseFullAsync(volume.Notes.IsWhole ? more : 0, more, $"volume {LocalDescription.Called(volume.Notes)} was not resized");
+            using var promised = await space.PromiseAsync(
+                volume.Notes.IsWhole ? more : 0, more, $"volume {LocalDescription.Called(volume.Notes)} was not resized");
             await store.ResizeAsync(volume, size);
         }
         return await RequireAsync(volume.Uuid);

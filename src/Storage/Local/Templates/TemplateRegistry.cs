@@ -70,7 +70,7 @@ sealed class TemplateRegistry(ILocalStore store, ITemplateSources sources, Local
             return there;
         }
         await using var source = await sources.OpenAsync(template.Notes.From!, stop);
-        await space.RefuseFullAsync(0, 0, $"template {LocalDescription.Called(template.Notes)} was not fetched");
+        using var promised = await space.PromiseAsync(0, 0, $"template {LocalDescription.Called(template.Notes)} was not fetched");
         await using var draft = await store.CreateAsync(template.Notes with { SizeBytes = source.SizeBytes }, new Progress<double>(), stop);
         await source.FillAsync(draft.Path, progress, stop);
         stop.ThrowIfCancellationRequested();

@@ -1,0 +1,27 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Local.Tests;
+
+[Trait("suite", "local")]
+public sealed class OvercommitTests(BtrfsDisk disk)
+{
+    [Fact]
+    public async Task An_import_counts_against_the_overcommit_limit_until_it_is_cancelled()
+    {
+        await using var pool = await disk.OwnAsync();
+        var size = (await pool.Pool.AskAsync(new SpaceRequest(OvercommitPercent: 10))).PromiseLimitBytes!.Value * 2 / 3 >> 20 << 20;
+        var upload = new Upload(size, TimeSpan.FromHours(1), TimeProvider.System);
+        using var cancel = new CancellationTokenSource();
+        var importing = pool.Pool.UploadVolumeAsync(
+            new($"{Guid.NewGuid()}", null, 0, "raw", null), upload, new Progress<double>(), cancel.Token);
+        await await Task.WhenAny(upload.Opened, importing);
+
+        var refused = await Record.ExceptionAsync(() => pool.CreateAsync(size: size));
+        await cancel.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => importing);
+
+        Assert.Equal(RefusalCode.NoSpace, Assert.IsType<Refusal>(refused).Code);
+        Assert.Equal(size, (await pool.CreateAsync(size: size)).VirtualSizeBytes);
+    }
+}
