@@ -5,7 +5,7 @@ sealed class FileSpaceRules(FileTerm term)
 {
     public const long UnitBytes = 1 << 20;
 
-    readonly List<PendingChange> pending = [];
+    readonly SpacePromises promises = new();
 
     public async Task<PoolSpace> NowAsync()
     {
@@ -40,15 +40,13 @@ sealed class FileSpaceRules(FileTerm term)
     /// <summary>Counts a volume's future size against the over-commit limit, until the result is disposed.</summary>
     /// <param name="parent">A volume that becomes read-only as a result, and so stops growing.</param>
     /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
-    public IDisposable Promise(Guid volume, long bytes, string what, Guid parent = default)
-    {
-        var change = new PendingChange(this, volume, bytes, parent);
-        lock (pending)
+    public IDisposable Promise(Guid volume, long bytes, string what, Guid parent = default) =>
+        promises.Add(new(volume, bytes, parent), (before, after) =>
         {
             if (term.Settings.Space.OvercommitPercent is { } percent)
             {
                 var (size, volumes) = (term.Space.SizeBytes, term.Volumes.All);
-                var (now, then) = (Promised(volumes, pending), Promised(volumes, [.. pending, change]));
+                var (now, then) = (Promised(volumes, before), Promised(volumes, after));
                 var limit = (long)((Int128)size * percent / 100);
                 if (then > limit && then > now)
                 {
@@ -58,28 +56,8 @@ sealed class FileSpaceRules(FileTerm term)
                         + $"{SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
                 }
             }
-            pending.Add(change);
-        }
-        return change;
-    }
+        });
 
-    static long Promised(IReadOnlyCollection<VolumeInfo> volumes, List<PendingChange> changes)
-    {
-        var parents = volumes.Select(volume => volume.Parent).Concat(changes.Select(change => change.Parent)).ToHashSet();
-        long BytesOf(VolumeInfo volume) => parents.Contains(volume.Uuid) || volume.Slot is not { Role: not VolumeRole.Shared } slot
-            ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, MaxBytes(slot));
-        return volumes.Sum(BytesOf)
-            + changes.Sum(change => Math.Max(0, change.Bytes - volumes.Where(volume => volume.Uuid == change.Volume).Sum(BytesOf)));
-    }
-
-    sealed record PendingChange(FileSpaceRules Rules, Guid Volume, long Bytes, Guid Parent) : IDisposable
-    {
-        public void Dispose()
-        {
-            lock (Rules.pending)
-            {
-                Rules.pending.Remove(this);
-            }
-        }
-    }
+    static long Promised(IReadOnlyCollection<VolumeInfo> volumes, IReadOnlyList<SpacePromise> pending) =>
+        SpacePromises.TotalBytes(volumes, volume => volume.Slot is { } slot ? MaxBytes(slot) : 0, pending);
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps;
+
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace OvirtSpm.Storage.Block.Spm;
 /// </summary>
 sealed class SpaceRules(VolumeTable volumes)
 {
-    readonly Dictionary<Guid, (long Bytes, Guid Parent)> underWay = [];
+    readonly SpacePromises promises = new();
 
     /// <summary>Refuses an allocation that would use reserved space. Call it within the commit, where requests are serialized.</summary>
     /// <remarks>An earlier check alone could admit two requests for the same free space.</remarks>
@@ -36,7 +38,7 @@ sealed class SpaceRules(VolumeTable volumes)
     public static long SizeBytes(VolumeGroup group) =>
         (group.TotalExtents - SpecialVolumes.InCreationOrder.Sum(special => group.Find(special.Name)?.ExtentCount ?? 0)) * group.ExtentSizeBytes;
 
-    public static PoolSpace Of(DomainView view) => Of(view.Group, view.Domain.Devices, PromisedBytes(view, new Dictionary<Guid, (long, Guid)>()));
+    public static PoolSpace Of(DomainView view) => Of(view.Group, view.Domain.Devices, PromisedBytes(view, []));
 
     /// <summary>Counts only allocatable extents as free, which excludes those on devices that this host cannot see.</summary>
     public static PoolSpace Of(VolumeGroup group, DomainDevices devices, long promisedBytes = 0)
@@ -56,56 +58,29 @@ sealed class SpaceRules(VolumeTable volumes)
     /// <param name="parent">A volume that becomes read-only as a result, and so stops growing; empty for none.</param>
     /// <param name="what">What is not done, e.g. "volume X was not created".</param>
     /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
-    public IDisposable Promise(Guid volume, long bytes, Guid parent, string what)
-    {
-        var promise = new Promised(this, volume);
-        if (SpaceTags.Parse(volumes.Group.Tags).OvercommitPercent is null)
+    public IDisposable Promise(Guid volume, long bytes, Guid parent, string what) =>
+        promises.Add(new(volume, bytes, parent), (before, after) =>
         {
-            return promise;
-        }
-        lock (underWay)
-        {
+            if (SpaceTags.Parse(volumes.Group.Tags).OvercommitPercent is null)
+            {
+                return;
+            }
             var view = volumes.View();
-            var now = PromisedBytes(view, underWay);
-            underWay[volume] = (bytes, parent);
-            var then = Of(view.Group, view.Domain.Devices, PromisedBytes(view, underWay));
+            var now = PromisedBytes(view, before);
+            var then = Of(view.Group, view.Domain.Devices, PromisedBytes(view, after));
             if (then.PromiseLimitBytes is { } limit && then.PromisedBytes > limit && then.PromisedBytes > now)
             {
-                underWay.Remove(volume);
                 throw Refusal.NoSpace(
                     $"{what}: the volumes of this pool can grow to {SizeText.Format(now)}, or {SizeText.Format(then.PromisedBytes)} with " +
                     $"this change; an over-commit of {then.Rules.OvercommitPercent} % of {SizeText.Format(then.SizeBytes)} allows " +
                     $"{SizeText.Format(limit)}. Delete volumes, add a device, or raise the limit with 'spm domain set --overcommit'.");
             }
-        }
-        return promise;
-    }
+        });
 
     /// <summary>
     /// Sums the allocated sizes of parents, templates and volumes being deleted, and the maximum sizes of all other volumes.
     /// </summary>
     /// <remarks>This is not the sum of the virtual sizes: a thin volume may need 10% more than its virtual size.</remarks>
-    static long PromisedBytes(DomainView view, IReadOnlyDictionary<Guid, (long Bytes, Guid Parent)> underWay)
-    {
-        var parents = view.Volumes.Select(volume => volume.Parent).Concat(underWay.Values.Select(one => one.Parent)).ToHashSet();
-        long Of(VolumeInfo volume)
-        {
-            var isFixed = parents.Contains(volume.Uuid) || volume.Slot?.Role == VolumeRole.Shared || volume.Tags.Removal != RemovalMark.None;
-            var bytes = isFixed ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, DomainView.MaximumBytes(volume, view.Group.ExtentSizeBytes));
-            return underWay.TryGetValue(volume.Uuid, out var promised) ? Math.Max(bytes, promised.Bytes) : bytes;
-        }
-        var there = view.Volumes.Select(volume => volume.Uuid).ToHashSet();
-        return view.Volumes.Sum(Of) + underWay.Where(one => !there.Contains(one.Key)).Sum(one => one.Value.Bytes);
-    }
-
-    sealed class Promised(SpaceRules owner, Guid volume) : IDisposable
-    {
-        public void Dispose()
-        {
-            lock (owner.underWay)
-            {
-                owner.underWay.Remove(volume);
-            }
-        }
-    }
+    static long PromisedBytes(DomainView view, IReadOnlyList<SpacePromise> pending) => SpacePromises.TotalBytes(view.Volumes,
+        volume => volume.Tags.Removal == RemovalMark.None ? DomainView.MaximumBytes(volume, view.Group.ExtentSizeBytes) : 0, pending);
 }
