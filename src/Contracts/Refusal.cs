@@ -24,6 +24,9 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>Another host holds the host id that the caller tried to acquire.</summary>
     public bool IsHostIdTaken { get; init; }
 
+    /// <summary>R30: a running machine with the same machine id holds this node's host id.</summary>
+    public bool IsHeldByTwin { get; init; }
+
     /// <summary>The server does not know the route: it is an earlier release, or not a node.</summary>
     public bool IsUnknownRoute { get; init; }
 

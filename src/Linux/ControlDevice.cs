@@ -71,6 +71,9 @@ class ControlDevice : IControlDevice
     /// <inheritdoc cref="DirectBlockDevice.RefreshSizeAsync"/>
     public Task RefreshSizeAsync() => device.RefreshSizeAsync();
 
+    /// <inheritdoc cref="DirectBlockDevice.MeasureAsync"/>
+    public Task<long> MeasureAsync() => device.MeasureAsync();
+
     public ILeaseArea Window(long offsetBytes, long lengthBytes) => new LeaseWindow(leases, offsetBytes, lengthBytes);
 
     public ILeaseArea Aside(long offsetBytes, long lengthBytes) => new LeaseWindow(aside ?? OpenAside(), offsetBytes, lengthBytes);

@@ -52,11 +52,19 @@ public sealed class DirectBlockDevice : IDisposable
 
     /// <summary>Updates <see cref="SizeBytes"/> if the device has grown.</summary>
     /// <exception cref="IOException">The kernel did not report the device's size.</exception>
-    public Task RefreshSizeAsync() => UseAsync(_ =>
+    public async Task RefreshSizeAsync()
+    {
+        var sizeBytes = await MeasureAsync();
+        Geometry = Geometry with { SizeBytes = Math.Max(SizeBytes, sizeBytes) };
+    }
+
+    /// <summary>The size that the kernel reports at this moment.</summary>
+    /// <exception cref="IOException">The kernel did not report the device's size.</exception>
+    public Task<long> MeasureAsync() => UseAsync(_ =>
     {
         try
         {
-            return Geometry = Geometry with { SizeBytes = Math.Max(SizeBytes, DeviceOpening.Measure(handle, Path, SectorSize).SizeBytes) };
+            return DeviceOpening.Measure(handle, Path, SectorSize).SizeBytes;
         }
         catch (DeviceRefusedException refused)
         {

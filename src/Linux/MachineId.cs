@@ -16,6 +16,9 @@ public static class MachineId
     /// </summary>
     public static Guid ReadOrRandom() => ReadOrRandom(SystemPaths);
 
+    /// <summary>Like <see cref="Read(string)"/>, but stores no id.</summary>
+    public static Guid ReadOrRandom(string stateDirectory) => ReadOrRandom([.. SystemPaths, Path.Combine(stateDirectory, "machine-id")]);
+
     internal static Guid ReadOrRandom(IEnumerable<string> systemPaths) => systemPaths.Select(TryRead).FirstOrDefault(id => id is not null) ?? Guid.NewGuid();
 
     internal static Guid Read(IEnumerable<string> systemPaths, string stateDirectory)

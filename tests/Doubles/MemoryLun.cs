@@ -51,6 +51,11 @@ sealed class MemoryLun : ILun
     /// <summary>Called with the offset before a read; what it throws is what the read fails with.</summary>
     public Action<long>? BeforeRead { get; set; }
 
+    /// <summary>The size that the kernel reports after the LUN has shrunk.</summary>
+    public long? ShrunkBytes { get; set; }
+
+    public Task<long> MeasureAsync() => Task.FromResult(ShrunkBytes ?? SizeBytes);
+
     public ILeaseArea Window(long offsetBytes, long lengthBytes) => new Area(this, offsetBytes, lengthBytes, "window");
 
     public bool TryLock(long offsetBytes, long lengthBytes)

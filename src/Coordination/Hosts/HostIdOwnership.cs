@@ -14,9 +14,9 @@ sealed class HostIdOwnership(IControlArea area, HostIdentity self)
     };
 
     /// <summary>Checks that the host id is not another machine's. Called before a join writes anything.</summary>
-    /// <param name="isRejoin">This process has held the host id before. Otherwise an operator may have assigned it on purpose.</param>
+    /// <param name="heldGeneration">Null at this process's first join, when an operator may have assigned the host id on purpose.</param>
     /// <exception cref="Refusal">The host id belongs to another machine.</exception>
-    public async Task RequireAvailableAsync(bool isRejoin)
+    public async Task RequireAvailableAsync(ulong? heldGeneration)
     {
         var owner = await area.ReadEntryOwnerAsync(self);
         if (owner == EntryOwner.OtherMachine)
@@ -24,7 +24,13 @@ sealed class HostIdOwnership(IControlArea area, HostIdentity self)
             throw Taken($"host id {self.HostId} is in use: it has volumes active on another machine. Give this node another host id, or "
                 + $"run 'spm host confirm-dead {self.HostId}' if that machine is powered off.");
         }
-        if (isRejoin && owner == EntryOwner.None && await ReadRecordAsync() is { } record && record.MachineId != self.MachineId)
+        if (heldGeneration is null || owner == EntryOwner.ThisBoot || await ReadRecordAsync() is not { } record)
+        {
+            return;
+        }
+        // R30: this boot is still running, so a later generation from another boot is a clone's.
+        var isClone = record.BootId != self.BootId && record.Generation > heldGeneration;
+        if (isClone || (owner == EntryOwner.None && record.MachineId != self.MachineId))
         {
             throw Taken($"host id {self.HostId} has passed to '{record.Name}'. Restart this node, without --host-id, to join again.");
         }
@@ -37,7 +43,13 @@ sealed class HostIdOwnership(IControlArea area, HostIdentity self)
     public async Task<Refusal> RefusalOfAsync(JoinOutcome.Busy busy)
     {
         var message = $"host id {self.HostId} is in use by '{busy.Holder}': {busy.Why}.";
-        return await area.ReadEntryOwnerAsync(self) switch
+        var owner = await area.ReadEntryOwnerAsync(self);
+        if (owner != EntryOwner.ThisBoot && await ReadRecordAsync() is { } record && record.BootId != self.BootId
+            && record.MachineId == self.MachineId && record.Generation == busy.Generation)
+        {
+            return new Refusal(RefusalCode.Conflict, $"{message} That machine has the same machine id.") { IsHeldByTwin = true };
+        }
+        return owner switch
         {
             EntryOwner.ThisBoot => Refusal.Unavailable($"{message} This node has volumes active under it, and keeps trying."),
             EntryOwner.EarlierBoot => Refusal.Conflict($"{message} Volumes of this machine are recorded under it."),

@@ -43,6 +43,10 @@ sealed class MemberRecordStore(IControlArea controlArea)
     public async Task<bool> IsConfirmedDeadAsync(HostHolder holder) => holder.IsReadable && SpmLayout.IsHost(holder.HostId)
         && await ReadAsync(holder.HostId) is { Newest: { IsClosed: true } closed } && closed.Generation == holder.Lease!.OwnerGeneration;
 
+    /// <summary>Whether this generation, or a later one, was confirmed dead.</summary>
+    public async Task<bool> IsClosedAsync(int host, ulong generation) =>
+        await ReadAsync(host) is { Newest: { IsClosed: true } closed } && closed.Generation >= generation;
+
     async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
     {
         var (first, second) = (new byte[controlArea.Layout.SectorSize], new byte[controlArea.Layout.SectorSize]);

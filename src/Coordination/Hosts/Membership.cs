@@ -65,7 +65,7 @@ sealed class Membership(
         var ownership = new HostIdOwnership(controlArea, identity);
         // Offline commands share their host ids among all machines.
         await (identity.HostId is >= OfflineHostIds.First and <= OfflineHostIds.Last ? Task.CompletedTask
-            : ownership.RequireAvailableAsync(isRejoin: hasRecord));
+            : ownership.RequireAvailableAsync(hasRecord ? Generation : null));
         // R8: reuse the keeper across rejoins, because it tracks the in-flight writes of earlier generations.
         Keeper ??= new LeaseKeeper(
             controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice,

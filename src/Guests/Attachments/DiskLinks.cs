@@ -32,6 +32,8 @@ sealed partial class DiskLinks(string folder, string store)
     /// <summary>What the last <see cref="Inspect"/> has found.</summary>
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
+    string? StateProblem => StateDirectory.Problem(Path.GetDirectoryName(store)!);
+
     public static string NameOf(Guid disk, VolumeInfo volume) =>
         $"{Unsafe().Replace(string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64)), "_")}.{disk}";
 
@@ -84,6 +86,11 @@ sealed partial class DiskLinks(string folder, string store)
             {
                 throw Refusal.Conflict($"{path} was not created by this node, and may hold data. {MoveAdvice}.");
             }
+            // A running guest's path needs no change, so it does not depend on a writable directory.
+            if (new FileInfo(path).LinkTarget == target && File.Exists(PathOf(Placeholder.Name)))
+            {
+                return path;
+            }
             Unsealed(() =>
             {
                 Placeholder.Create(store);
@@ -103,6 +110,11 @@ sealed partial class DiskLinks(string folder, string store)
     /// <summary>Points a disk's path to the placeholder.</summary>
     public void Unlink(string name)
     {
+        // A disk that is served over NBD has no link, so detaching it must not depend on a writable directory.
+        if (new FileInfo(PathOf(name)).LinkTarget is null && StateProblem is not null)
+        {
+            return;
+        }
         if (!IsForeign(PathOf(name)))
         {
             Link(name, Placeholder.Name);
@@ -185,12 +197,25 @@ sealed partial class DiskLinks(string folder, string store)
             FolderSeal.TrySet(store, isSealed: false);
             try
             {
-                change();
+                Explained(change);
             }
             finally
             {
                 Seal();
             }
+        }
+    }
+
+    /// <summary>The kernel's error names a path under <c>/run</c>, although the state directory is the cause.</summary>
+    void Explained(Action change)
+    {
+        try
+        {
+            change();
+        }
+        catch (IOException failed) when (StateProblem is { } problem)
+        {
+            throw new IOException($"the paths of disks cannot be changed: {problem}.", failed);
         }
     }
 
@@ -200,7 +225,7 @@ sealed partial class DiskLinks(string folder, string store)
         {
             return;
         }
-        Directory.CreateDirectory(store);
+        Explained(() => Directory.CreateDirectory(store));
         if (new FileInfo(folder).LinkTarget is null && !Directory.Exists(folder))
         {
             Directory.CreateSymbolicLink(folder, store);

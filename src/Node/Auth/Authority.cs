@@ -14,8 +14,8 @@ sealed class Authority : IDisposable
     /// <summary>How long a server certificate stays valid after it is issued.</summary>
     static readonly TimeSpan Validity = TimeSpan.FromDays(397);
 
-    /// <summary>Certificates are backdated, so that a client with a slow clock accepts them.</summary>
-    static readonly DateTimeOffset begin = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    /// <summary>Certificates are backdated, so that they can be issued and accepted with a clock that was reset.</summary>
+    static readonly DateTimeOffset begin = DateTimeOffset.UnixEpoch;
 
     readonly ECDsa key;
     readonly X509Certificate2 certificate;

@@ -35,7 +35,7 @@ sealed class AuthorityKeeper(
     readonly SemaphoreSlim one = new(1);
     volatile Authority? own;
     volatile SslStreamCertificateContext? signed;
-    long signedAt;
+    DateTimeOffset signedAt;
     int failures;
 
     public SslStreamCertificateContext? WebCertificate => Custom?.Context ?? signed;
@@ -98,7 +98,7 @@ sealed class AuthorityKeeper(
         return made;
     }
 
-    async Task RefreshAsync(CancellationToken stop)
+    internal async Task RefreshAsync(CancellationToken stop)
     {
         await one.WaitAsync(stop);
         try
@@ -128,7 +128,8 @@ sealed class AuthorityKeeper(
                 // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
                 await InstallAsync(pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
             }
-            if (clock.GetElapsedTime(signedAt) >= SignEvery)
+            // The certificate's dates are on the wall clock, which may be corrected in either direction.
+            if ((clock.GetUtcNow() - signedAt).Duration() >= SignEvery)
             {
                 Sign();
             }
@@ -156,7 +157,7 @@ sealed class AuthorityKeeper(
         {
             if (Authority.Of(key, certificate) is { } found)
             {
-                PrivateFile.Write(FileOf(found.Pin), key);
+                TrySave(found);
                 return found;
             }
         }
@@ -173,7 +174,24 @@ sealed class AuthorityKeeper(
         }
     }
 
-    void Sign() => (signed, signedAt) = (own!.Sign(names(), clock.GetUtcNow()), clock.GetTimestamp());
+    void Sign()
+    {
+        var now = clock.GetUtcNow();
+        (signed, signedAt) = (own!.Sign(names(), now), now);
+    }
+
+    /// <summary>A fetched key can be fetched again, so it is used even if it cannot be saved.</summary>
+    void TrySave(Authority found)
+    {
+        try
+        {
+            PrivateFile.Write(FileOf(found.Pin), found.Key);
+        }
+        catch (IOException failed) when (StateDirectory.IsUnwritable(failed))
+        {
+            log.Warn($"the key of the pool's CA could not be saved: {failed.Message}");
+        }
+    }
 
     Authority? Read(string pin, byte[] certificate) => File.Exists(FileOf(pin)) ? Authority.Of(File.ReadAllText(FileOf(pin)), certificate) : null;
 

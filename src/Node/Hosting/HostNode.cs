@@ -57,6 +57,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>Warnings about settings that allow full access without authentication.</summary>
     public IReadOnlyList<string> AccessWarnings { get; init; } = [];
 
+    /// <summary>Returns why the state directory cannot be written; null if it can.</summary>
+    public Func<string?> StateProblem { get; init; } = () => null;
+
     public LeaderState Leader => leader;
 
     /// <summary>R50: detects that this node runs on a clone of the storage; null in the simulation.</summary>

@@ -40,6 +40,10 @@ static class NodeWarnings
                 + "a host is hanging or its storage delays writes");
         }
         Add(Bad, node.Reach?.Problem);
+        if (node.StateProblem() is { } state)
+        {
+            Add(Bad, $"{state}; until then, running guests are served, but attaching a disk can fail");
+        }
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;

@@ -46,6 +46,9 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     /// <summary>Loops that run until the node has stopped.</summary>
     public IReadOnlyList<BackgroundLoop> Background { get; init; } = [];
 
+    /// <summary>Completes with the reason if the node must stop with an error, so that its service starts it again.</summary>
+    public Task<Refusal> MustRestart { get; init; } = new TaskCompletionSource<Refusal>().Task;
+
     /// <summary>A volume's path, for hooks; null where a volume has none until it is active.</summary>
     public Func<VolumeReply, Task<string?>>? PathOf { get; init; }
 

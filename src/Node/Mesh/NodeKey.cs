@@ -48,9 +48,7 @@ sealed class NodeKey : IDisposable
             }
             else
             {
-                PrivateFile.Write(file, key.ExportPkcs8PrivateKeyPem());
-                // Write the owner last, so that the key is generated again after a crash in between.
-                PrivateFile.Write(owner, $"{machine:N}\n");
+                Store(key, file, owner, machine);
             }
             return new NodeKey(directory, CertificateOf(key));
         }
@@ -84,6 +82,20 @@ sealed class NodeKey : IDisposable
     {
         certificate.Dispose();
         next?.Dispose();
+    }
+
+    static void Store(ECDsa key, string file, string owner, Guid machine)
+    {
+        try
+        {
+            PrivateFile.Write(file, key.ExportPkcs8PrivateKeyPem());
+            // Write the owner last, so that the key is generated again after a crash in between.
+            PrivateFile.Write(owner, $"{machine:N}\n");
+        }
+        catch (IOException failed) when (StateDirectory.IsUnwritable(failed))
+        {
+            // Guests need the node. Each start publishes its key, so this one may exist in memory only.
+        }
     }
 
     static X509Certificate2 CertificateOf(ECDsa key)

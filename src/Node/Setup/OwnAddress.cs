@@ -66,6 +66,19 @@ static class OwnAddress
         }
     }
 
+    /// <summary>Whether the address or name in a URL is this machine's.</summary>
+    public static bool LeadsHere(string url)
+    {
+        try
+        {
+            return Uri.TryCreate(url, UriKind.Absolute, out var there) && Dns.GetHostAddresses(there.DnsSafeHost).Any(IsOwn);
+        }
+        catch (Exception unknown) when (unknown is SocketException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>The interface of the default route with the lowest metric.</summary>
     internal static string? OutsideOf(IEnumerable<string> table) => table.Skip(1).Select(line => line.Split('\t')).Where(columns => columns.Length > 7 && columns[1] == "00000000" && columns[7] == "00000000")
         .MinBy(columns => int.Parse(columns[6], CultureInfo.InvariantCulture))?[0];

@@ -37,11 +37,10 @@ sealed class ChosenHostId(string state, Guid domain, Guid machine)
         {
             FileReplacement.Write(File, Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Owner}{id}\n")), FileReplacement.Readable, replace: true);
         }
-        catch (IOException full)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            // A full disk must not keep the node from serving its guests.
-            log.Warn($"host id {id} could not be saved: {full.Message}. Free some space there; "
-                + "otherwise this node picks a new host id when it restarts");
+            // A full disk must not keep the node from serving its guests. The next start finds the host id on the storage.
+            log.Warn($"host id {id} could not be saved: {failed.Message}");
         }
     }
 }

@@ -5,6 +5,7 @@ using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Events;
@@ -54,7 +55,7 @@ static class NodeComposition
         var node = new HostNode(membership, leader, parts.Volumes, parts.Guests, ThisHost.BootClock, log)
         {
             Peers = peers.Notices, Messages = peers, Health = health, Space = parts.Space, Address = address, History = history,
-            AccessWarnings = [.. AccessWarnings(options)],
+            AccessWarnings = [.. AccessWarnings(options)], StateProblem = () => StateDirectory.Problem(options.State),
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
         };

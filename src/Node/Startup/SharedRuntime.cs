@@ -1,6 +1,8 @@
+using System.Net;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Kinds;
+using OvirtSpm.Node.Setup;
 
 namespace OvirtSpm.Node.Startup;
 
@@ -9,14 +11,15 @@ sealed class SharedRuntime : IDomainRuntime
 {
     readonly IControlArea area;
     readonly NodeServices services;
+    readonly IdentityFiles files;
     readonly HostNode node;
     readonly NodeService service;
     readonly KindParts kind;
     readonly IDisposable? guard;
 
-    SharedRuntime(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
+    SharedRuntime(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services, IdentityFiles files)
     {
-        (this.area, this.services) = (area, services);
+        (this.area, this.services, this.files) = (area, services, files);
         (node, service, kind, Background) = NodeComposition.CreateNode(services, area, parts);
         guard = kind.Guard();
         Peers = node.Messages?.Members is { } members
@@ -38,16 +41,25 @@ sealed class SharedRuntime : IDomainRuntime
     {
         var (options, taken) = (services.Options, services.TakenHostIds);
         RefuseOtherTimeouts(options, area.Timing);
+        var url = services.Address.Value.Url;
+        var self = new HostIdentity(options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), url, "");
+        var files = new IdentityFiles(self, area.Uuid);
+        var claim = files.ReadClaim() with
+        {
+            HasRandomPort = IPEndPoint.Parse(options.Listen).Port == 0, OwnsAddress = () => OwnAddress.LeadsHere(url),
+        };
+        var traces = await HostTrace.ReadAsync(area, claim);
+        var verdict = new HostRecognition(claim).Decide([.. traces.Where(trace => !taken.Contains(trace.Id))]);
+        foreach (var warning in verdict.Warnings)
+        {
+            services.Log.Warn(warning);
+        }
         if (options.HostId == 0)
         {
-            var self = new HostIdentity(0, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), "", "");
-            var before = new ChosenHostId(options.State, area.Uuid, self.MachineId);
-            options.HostId = before.Read() is { } own && !taken.Contains(own)
-                && await new HostIdOwnership(area, self with { HostId = own }).IsRecordedAsync() ? own
-                : await HostIdChoice.FindAsync(area, options.Name!, taken);
-            before.Keep(options.HostId, services.Log);
+            options.HostId = verdict.HostId > 0 ? verdict.HostId : await HostIdChoice.FindAsync(area, options.Name!, taken);
+            files.Chosen.Keep(options.HostId, services.Log);
         }
-        return new SharedRuntime(area, parts, services);
+        return new SharedRuntime(area, parts, services, files);
     }
 
     public void Announce(string listening)
@@ -73,13 +85,21 @@ sealed class SharedRuntime : IDomainRuntime
         {
             _ = loop.RunAsync(ending.Token);
         }
-        var running = node.RunAsync(ready, ending.Token);
-        if (await Task.WhenAny(running, Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop)) != running)
+        var running = RunNodeAsync(ready, ending.Token);
+        var stopped = Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop);
+        var cause = await Task.WhenAny(running, stopped, kind.MustRestart);
+        if (cause == stopped)
         {
             await (service.GuestOperations?.Idle.ReleaseAsync() ?? Task.CompletedTask);
         }
         ending.Cancel();
         await running;
+        if (cause == kind.MustRestart)
+        {
+            // R7: the next process cannot see this one's lock on the former device.
+            await area.WhenAllWritesReturnedAsync();
+            throw await kind.MustRestart;
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -89,6 +109,25 @@ sealed class SharedRuntime : IDomainRuntime
         using (Peers?.Forwarder)
         {
             await (Peers?.Others.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    async Task RunNodeAsync(Action ready, CancellationToken stop)
+    {
+        try
+        {
+            await node.RunAsync(Joined, stop);
+        }
+        catch (Refusal refusal) when (refusal.IsHeldByTwin)
+        {
+            files.RememberTwin(services.Log);
+            throw;
+        }
+
+        void Joined()
+        {
+            files.ForgetTwin(services.Log);
+            ready();
         }
     }
 

@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
+using OvirtSpm.Linux;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
@@ -32,6 +33,10 @@ static class NodeHost
         try
         {
             return await RunWithHostIdAsync(options, find, log, stop);
+        }
+        catch (IOException failed) when (StateDirectory.IsUnwritable(failed) && StateDirectory.Problem(options.State) is { } problem)
+        {
+            throw Refusal.Unavailable($"{failed.Message.TrimEnd('.')}: {problem}.");
         }
         catch (Exception failed)
         {
@@ -66,8 +71,7 @@ static class NodeHost
     static async Task<int> RunAsync(
         NodeOptions options, Func<DomainAddress, DomainPlace> find, HashSet<int> taken, ILogger log, CancellationToken stop)
     {
-        Directory.CreateDirectory(options.State);
-        using var stateLock = LockState(options.State);
+        using var stateLock = LockState(options.State, log);
         var service = new ServiceStatus(new SystemdNotifier(), log);
         using var readiness = service.LimitStartup(TimeProvider.System);
         if (!await service.AwaitAsync(() => WhyMissing(() => find(options.Domain())), stop))
@@ -142,7 +146,7 @@ static class NodeHost
         }
         finally
         {
-            File.Delete(Path.Combine(options.State, "url"));
+            RemoveUrl(options.State);
         }
     }
 
@@ -161,15 +165,31 @@ static class NodeHost
     }
 
     /// <summary>R30: locks the state directory, because a second process using it would be indistinguishable from this node.</summary>
-    static FileStream LockState(string state)
+    /// <returns>Null if the lock file cannot be created. The lock of R7 still keeps two processes from one host id.</returns>
+    static FileStream? LockState(string state, ILogger log)
     {
+        var path = Path.Combine(state, "lock");
         try
         {
-            return LockFile.Take(Path.Combine(state, "lock"));
+            try
+            {
+                Directory.CreateDirectory(state);
+                return LockFile.Take(path);
+            }
+            catch (IOException failed) when (StateDirectory.IsUnwritable(failed))
+            {
+                log.Warn(StateDirectory.Problem(state) ?? failed.Message);
+                return File.Exists(path) ? new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.None) : null;
+            }
         }
-        catch (IOException)
+        catch (IOException held) when (held.HResult == Errno.EAGAIN)
         {
             throw Refusal.Conflict($"another node is running with the state directory {state}. Stop it, or give this one its own --state.");
+        }
+        catch (IOException failed)
+        {
+            throw Refusal.Conflict(
+                $"the state directory {state} cannot be used: {failed.Message.TrimEnd('.')}. Repair it, or correct --state.");
         }
     }
 
@@ -191,7 +211,32 @@ static class NodeHost
         catch (SocketException failed)
         {
             socket.Dispose();
-            throw Refusal.Conflict($"the API cannot listen on {address}: {failed.Message}. Choose another port with --listen.");
+            throw Refusal.Conflict(
+                $"the API cannot listen on {address}: {failed.Message}. {ListenAdvice(failed.SocketErrorCode, endpoint)}");
+        }
+    }
+
+    static string ListenAdvice(SocketError error, IPEndPoint endpoint)
+    {
+        if (error != SocketError.AddressNotAvailable)
+        {
+            return "Choose another port with --listen.";
+        }
+        var options = ThisHost.Addresses().Select(own => $"--listen {new IPEndPoint(own, endpoint.Port)}")
+            .DefaultIfEmpty($"--listen ADDRESS:{endpoint.Port}");
+        return $"{endpoint.Address} is not an address of this host. If the address has changed, correct 'listen' in the node's settings, "
+            + $"or start it with {string.Join(" or ", options)}.";
+    }
+
+    static void RemoveUrl(string state)
+    {
+        try
+        {
+            File.Delete(Path.Combine(state, "url"));
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            // A killed node leaves the file behind, too.
         }
     }
 
@@ -203,11 +248,11 @@ static class NodeHost
             File.WriteAllText(draft, url);
             File.Move(draft, Path.Combine(state, "url"), overwrite: true);
         }
-        catch (IOException full)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
             // Guests need the node even when the host's disk is full.
-            log.Warn($"the address of this node could not be saved: {full.Message}. Free some space there; until then, commands find the "
-                + "node only at its socket, as root");
+            log.Warn("the address of this node could not be saved, so commands find the node only at its socket, as root: "
+                + (StateDirectory.Problem(state) ?? failed.Message));
         }
     }
 }

@@ -61,14 +61,7 @@ sealed record SetupPlan(
         HostSettings.RefuseSecond(choice.Config);
         using var domain = await StorageKinds.Shared(choice.Lun!, choice.SectorSize).OpenControlAreaAsync(readOnly: true);
         var hosts = await JoinedNodesAsync(domain);
-        var name = choice.Name ?? Environment.MachineName;
-        var machine = MachineId.ReadOrRandom();
-        // Compare the address too, because a cloned machine has its original's machine id.
-        if (hosts.FirstOrDefault(host => host.Name == name && (host.MachineId != machine || !IsHere(host.Url))) is { } namesake)
-        {
-            throw Refusal.Conflict(
-                $"another host of this pool, at {namesake.Url}, is already named '{name}'. Choose another name with --name.");
-        }
+        await RecognizeAsync(domain, choice);
         var known = hosts.Count == 0 ? "no host is currently running"
             : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}"
                 + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
@@ -110,8 +103,24 @@ sealed record SetupPlan(
         return new SetupPlan(choice, host, pool, isNew, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
     }
 
-    static bool IsHere(string url) => Uri.TryCreate(url, UriKind.Absolute, out var there)
-        && System.Net.IPAddress.TryParse(there.Host.Trim('[', ']'), out var address) && OwnAddress.IsOwn(address);
+    /// <summary>R30: refuses what the node would refuse, before anything is set up.</summary>
+    static async Task RecognizeAsync(IControlArea domain, SetupChoice choice)
+    {
+        var name = choice.Name ?? Environment.MachineName;
+        var machine = MachineId.ReadOrRandom(NodeOptions.DefaultState);
+        var self = new HostIdentity(0, name, NodeOptions.DefaultState, machine, BootId.Read(), "", "");
+        var claim = new IdentityFiles(self, domain.Uuid).ReadClaim();
+        var traces = await HostTrace.ReadAsync(domain, claim);
+        // Without --address, detecting the address needs a running host, so assume that a recorded one is kept if it is this machine's.
+        var url = choice.Address is { } address
+            ? $"http://{Listen(address)}"
+            : traces.Select(trace => trace.Record?.Url).OfType<string>().FirstOrDefault(OwnAddress.LeadsHere);
+        var verdict = new HostRecognition(claim with { Self = self with { Url = url ?? "" } }).Decide(traces);
+        foreach (var warning in verdict.Warnings)
+        {
+            Console.Error.WriteLine($"spm: warning: {PlainText.Line(warning)}");
+        }
+    }
 
     /// <exception cref="Refusal">The address does not belong to this host.</exception>
     static string Listen(string address)

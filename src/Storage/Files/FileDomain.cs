@@ -229,7 +229,18 @@ sealed class FileDomain : IControlArea
     static ILeaseArea Whole(IControlDevice file) => file.Window(0, file.SizeBytes);
 
     /// <remarks>Detects only this boot's entries, because an entry stores just a hash of its machine and boot.</remarks>
-    public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self) =>
-        (await new VolumeUses(Share).AllAsync()).Any(user => user.HostId == self.HostId && user.Owner == VolumeUser.OwnerOf(self.MapOwner))
-            ? EntryOwner.ThisBoot : EntryOwner.None;
+    public async Task<EntryOwner> ReadEntryOwnerAsync(HostIdentity self)
+    {
+        var owners = (await new VolumeUses(Share).AllAsync()).Where(user => user.HostId == self.HostId).Select(user => user.Owner).ToList();
+        if (owners.Contains(VolumeUser.OwnerOf(self.MapOwner)))
+        {
+            return EntryOwner.ThisBoot;
+        }
+        // An entry has only a hash of its machine and boot, so the host record has to name the machine.
+        if (owners is [] || (await new HostRecordStore(this).ReadAsync(self.HostId)).Newest is not { } record)
+        {
+            return EntryOwner.None;
+        }
+        return record.MachineId == self.MachineId ? EntryOwner.EarlierBoot : EntryOwner.OtherMachine;
+    }
 }

@@ -262,6 +262,7 @@ public sealed class MembershipTests
 
         var refusal = await Assert.ThrowsAsync<Refusal>(() => JoinAsync(copy));
         Assert.Contains("a cloned host needs its own /etc/machine-id", refusal.Message, StringComparison.Ordinal);
+        Assert.True(refusal.IsHeldByTwin);
         Assert.True(original.IsValid);
         await crash.CancelAsync();
         await DriveAsync(renewing);

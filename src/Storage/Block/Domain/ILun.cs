@@ -14,4 +14,7 @@ public interface ILun : IControlDevice
 
     /// <summary>Rereads the sizes of the devices, which may have been enlarged.</summary>
     Task RefreshSizeAsync() => Task.CompletedTask;
+
+    /// <summary>The current size of this device. Unlike <see cref="IControlDevice.SizeBytes"/>, it can shrink.</summary>
+    Task<long> MeasureAsync() => Task.FromResult(SizeBytes);
 }

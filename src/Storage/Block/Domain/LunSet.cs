@@ -97,6 +97,8 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
         }
     }
 
+    public Task<long> MeasureAsync() => first.MeasureAsync();
+
     public async Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint)
     {
         if (newest?.PhysicalVolumes[0] is not { } recorded || !await finder.IsCloneAsync(recorded))

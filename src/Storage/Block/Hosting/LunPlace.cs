@@ -131,7 +131,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         {
             node.Log.Warn($"{device} is not visible on this host: volumes stored on it cannot be used here");
         }
-        return (domain, parts => VolumeGroupParts.Create(parts, domain));
+        return (domain, parts => VolumeGroupParts.Create(parts, domain, () => OpenDomainAsync(readOnly: true)));
     }
 
     ILun Open(bool readOnly = false) => LunAccess.OpenLun(Path, readOnly, address.SectorSize, devices: address.Devices);

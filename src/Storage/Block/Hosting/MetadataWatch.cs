@@ -20,7 +20,10 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     MetadataArchive? last;
     long? archivedAt;
 
-    public IEnumerable<WarningReply> Warnings => [.. labelWarnings, .. archiveWarnings];
+    /// <summary>Shares this loop's reads of the labels.</summary>
+    public DeviceWatch? Devices { get; init; }
+
+    public IEnumerable<WarningReply> Warnings => [.. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? []];
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -44,6 +47,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         try
         {
             labelWarnings = LogNew(labelWarnings, await CheckLabelsAsync());
+            await (Devices?.CheckSizesAsync() ?? Task.CompletedTask);
             var age = archivedAt is { } then ? clock.GetElapsedTime(then) : SlotInterval;
             if (age >= IntervalPerVolume * (last?.Slots.Count ?? 0)
                 && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
@@ -56,6 +60,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         catch (Exception failed) when (failed is IOException or ObjectDisposedException)
         {
             // The lease renewals report failed storage, and a drained device may have been closed meanwhile.
+            await (Devices?.CheckFailureAsync() ?? Task.CompletedTask);
         }
     }
 

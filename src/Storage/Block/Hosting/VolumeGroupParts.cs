@@ -25,7 +25,8 @@ static class VolumeGroupParts
 
     static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(15);
 
-    public static KindParts Create(NodeParts node, PoolDomain domain)
+    /// <param name="openAgain">Opens the domain read-only, by its configured name.</param>
+    public static KindParts Create(NodeParts node, PoolDomain domain, Func<Task<PoolDomain>> openAgain)
     {
         var (options, membership, metrics, history, log) = (node.Options, node.Membership, node.Metrics, node.History, node.Log);
         var identity = membership.Identity;
@@ -69,7 +70,8 @@ static class VolumeGroupParts
         var activator = new VolumeActivator(domain, membership, maps, active, exporter, ThisHost.BootClock, log);
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var paths = new PathWatch(new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)), () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
-        var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log);
+        var devices = new DeviceWatch(domain, openAgain);
+        var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log) { Devices = devices };
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
@@ -82,7 +84,7 @@ static class VolumeGroupParts
         return new KindParts(volumes, guests, growth.Refusals)
         {
             Space = space, Background = [new("path monitoring", paths.RunAsync), new("metadata archive", metadata.RunAsync)],
-            WarmUpCommit = CommitWarmup.RunAsync,
+            WarmUpCommit = CommitWarmup.RunAsync, MustRestart = devices.Replaced,
             DataPath = dataPath.Describe(),
             Guard = () => GuardHolds(options, domain, activator, log),
         };
