@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
 using OvirtSpm.Linux.Processes;
 
@@ -24,6 +23,8 @@ sealed class DeviceMapper : IDeviceMapper
     /// Lets udev create LVM's symlink but not scan the contents: the host must not assemble a guest's RAID or btrfs on a raw disk.
     /// </summary>
     const uint NoScan = (0x04 | 0x08) << 16;
+
+    static readonly InFlightCounters counters = new("/sys/dev/block");
 
     readonly DeviceHandle control;
     readonly MapRemovals removals = new(TimeSpan.FromSeconds(5));
@@ -122,10 +123,7 @@ sealed class DeviceMapper : IDeviceMapper
     public void Suspend(string uuid) =>
         Require(Call(DevSuspend, DeviceMapperMessage.Build("", uuid, DeviceMapperMessage.Suspended | DeviceMapperMessage.SkipLockFs | DeviceMapperMessage.NoFlush, 0, [], 0)).Errno, $"map {uuid} cannot be suspended");
 
-    public InFlight InFlight(string number) =>
-        File.ReadAllText($"/sys/dev/block/{number}/inflight").Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [var reads, var writes]
-            ? new InFlight(long.Parse(reads, CultureInfo.InvariantCulture), long.Parse(writes, CultureInfo.InvariantCulture))
-            : throw new IOException($"the in-flight I/O count of device {number} cannot be read.");
+    public InFlight InFlight(string number) => counters.Read(number);
 
     public IReadOnlyList<string> StuckRemovals => removals.Stuck;
 

@@ -15,6 +15,8 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
     /// <summary>Called before each change; what it throws keeps the change from happening.</summary>
     public Action<string>? Before { get; set; }
 
+    public Action? OnInFlight { get; set; }
+
     public MapState? Find(string uuid)
     {
         lock (guard)
@@ -86,6 +88,7 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
     /// <summary>As 6.1 counts: not in the map where it waits, but in each one above.</summary>
     public InFlight InFlight(string number)
     {
+        OnInFlight?.Invoke();
         lock (guard)
         {
             return new(pending.Count(write => write.IsRead && write.Path.Contains(number)), pending.Count(write => !write.IsRead && write.Path.Contains(number)));

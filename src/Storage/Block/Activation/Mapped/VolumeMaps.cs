@@ -8,6 +8,8 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped;
 /// <param name="mapsNew">New activations use device-mapper. If false, only volumes that are found mapped and open keep using it.</param>
 sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
 {
+    readonly TailPoller poller = new(clock);
+
     public bool MapsNew => mapsNew;
 
     /// <summary>New activations hold writes beyond the end (<c>--tail</c>). If false, such writes fail and the guest pauses.</summary>
@@ -70,7 +72,7 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
                     table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes,
                     maximumBytes, group.ExtentSizeBytes, readOnly, tail.NominalBytes);
             var guest = mapper.Find(TailLayers.GuestOf(identity).Uuid) ?? throw new IOException("another program removed it immediately");
-            return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.EnsureNode(guest), tail, clock);
+            return (IMappedVolume)new TailedVolume(mapper, own, stack, mapper.EnsureNode(guest), tail, poller, clock);
         }
         catch (IOException failed)
         {

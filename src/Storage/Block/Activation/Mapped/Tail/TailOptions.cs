@@ -7,9 +7,6 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 /// <param name="Growth">Requests an extend while a write is held.</param>
 internal sealed record TailOptions(TimeSpan HoldLimit, IGrowthRequests Growth, ExportMetrics? Metrics, ILogger Log)
 {
-    /// <summary>The interval between polls for held requests. It usually dominates the time that a write waits.</summary>
-    public TimeSpan PollInterval { get; init; } = TimeSpan.FromMilliseconds(50);
-
     /// <summary>The delay before an extend request is retried after <see cref="GrowthAnswer.Later"/>.</summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(100);
 

@@ -8,7 +8,7 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 /// requests stay held until the node restarts or the guard fails them. After a clean shutdown, a write beyond the end fails with ENOSPC;
 /// only a volume in standby (G4) keeps holding requests.
 /// </remarks>
-internal sealed class TailedVolume : IMappedVolume
+internal sealed partial class TailedVolume : IMappedVolume
 {
     /// <summary>How long shutdown waits for the guest's I/O in flight. Unresponsive storage must not keep the node from exiting.</summary>
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(10);
@@ -28,7 +28,8 @@ internal sealed class TailedVolume : IMappedVolume
     private readonly TimeProvider _clock;
     private readonly SemaphoreSlim _changing = new(1);
     private readonly CancellationTokenSource _stop = new();
-    private readonly Task _running;
+    private readonly TailPoller _poller;
+    private volatile Task _stepping;
     private long? _reshapingSince, _waitingSince, _writingSince, _straySince;
     private bool _isAsking, _poolFull;
     private long _heldAgain;
@@ -39,10 +40,13 @@ internal sealed class TailedVolume : IMappedVolume
     /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="_changing"/>.</summary>
     private volatile Task? _cutting;
 
-    public TailedVolume(IDeviceMapper mapper, MappedVolume volume, TailStack stack, string path, TailOptions options, TimeProvider clock)
+    public TailedVolume(
+        IDeviceMapper mapper, MappedVolume volume, TailStack stack, string path, TailOptions options, TailPoller poller, TimeProvider clock)
     {
         (_mapper, _volume, _stack, SocketPath, _options, _clock) = (mapper, volume, stack, path, options, clock);
-        _running = RunAsync();
+        _poller = poller;
+        _stepping = StepAsync();
+        poller.Add(this);
     }
 
     /// <summary>The path of the guest's map.</summary>
@@ -183,7 +187,7 @@ internal sealed class TailedVolume : IMappedVolume
 
     private async Task BetweenReshapesAsync(Action change)
     {
-        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : _options.PollInterval, _clock))
+        for (var isDone = false; !isDone; await Task.Delay(isDone ? TimeSpan.Zero : TailPoller.Interval, _clock))
         {
             await LockedAsync(() =>
             {
@@ -199,36 +203,13 @@ internal sealed class TailedVolume : IMappedVolume
     private async Task EndAsync()
     {
         _stop.Cancel();
-        await _running;
-    }
-
-    private async Task RunAsync()
-    {
-        while (!_stop.IsCancellationRequested)
-        {
-            try
-            {
-                await LockedAsync(Step);
-            }
-            catch (Exception failed)
-            {
-                Defects.Note(failed, "polling held writes");
-                // Survive any exception, because this loop is what releases the held requests.
-                WarnOnce(failed.Message);
-            }
-            try
-            {
-                await Task.Delay(_stack.IsReadOnly ? HoldAgainAfter : _options.PollInterval, _clock, _stop.Token);
-            }
-            catch (OperationCanceledException)
-            {
-            }
-        }
+        _poller.Remove(this);
+        await _stepping;
     }
 
     private void Step()
     {
-        if (_closed)
+        if (_closed || _stop.IsCancellationRequested)
         {
             return;
         }
