@@ -6,21 +6,31 @@ sealed class Generator
     const string Discards = "discards", LongOutages = "long-outages";
 
     static readonly string[] essential = ["create", "start-guest", "stop-guest"];
+    static readonly string[] spmFailures = ["kill-node", "freeze-node", "fail-storage", "hang-storage", "power-off"];
 
     readonly Random random;
     readonly List<Operation> enabled;
 
-    public Generator(int seed, string[] only, string[] without, string program)
+    public Generator(int seed, Selection selection, string program)
     {
         // Consecutive seeds would otherwise give correlated subsets.
         random = new Random(BitConverter.ToInt32(System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed))));
         var (kind, takeover, messages) = (random.Pick(["block", "file"]), random.Pick(["proven", "quick"]), random.Pick(["akka", "http"]));
         var subset = Names.Where(name => random.Next(100) < (name is LongOutages or "fill" or "delete" ? 70 : 35)).ToArray();
-        var names = (only is [] ? subset : only).ToHashSet();
+        var names = (selection.Only is [] ? subset : selection.Only).ToHashSet();
+        if (selection.FailsSpm)
+        {
+            names.UnionWith(spmFailures);
+        }
         names.UnionWith([.. essential, .. Operation.All.Where(one => names.Contains(one.Name)).Select(one => one.After).OfType<string>()]);
-        names.ExceptWith(without);
+        names.ExceptWith(selection.Without);
+        if (selection.Takeover is not null)
+        {
+            names.Remove("set-takeover");
+        }
         enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
-        Layout = new Layout(kind, takeover, messages, names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed));
+        Layout = new Layout(selection.SpareKind ?? kind, selection.Takeover ?? takeover, selection.Messages ?? messages,
+            names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed), selection.FailsSpm);
     }
 
     public static IEnumerable<string> Names => [Discards, LongOutages, .. Operation.All.Select(operation => operation.Name)];
@@ -42,7 +52,7 @@ sealed class Generator
             {
                 yield break;
             }
-            if (random.OneIn(2))
+            if (random.OneIn(2) || Layout.FailsSpm)
             {
                 Add(parts, pool, enabled.Where(operation => operation.IsFailure));
             }

@@ -15,6 +15,10 @@ static class WalkCommand
     static readonly Option<FileInfo> replay = new Option<FileInfo>("--replay") { Description = "a file of steps" }.AcceptExistingOnly();
     static readonly Option<string[]> only = Names("--only", "enable these operations and failures instead of a random subset");
     static readonly Option<string[]> without = Names("--without", "disable these operations and failures");
+    static readonly Option<string> takeover = Choice("--takeover", "the takeover mode of the domains on LUNs", "quick", "proven");
+    static readonly Option<string> spare = Choice("--second-domain", "the kind of the second domain", "block", "file");
+    static readonly Option<string> messages = Choice("--messages", "the transport between the hosts", "akka", "http");
+    static readonly Option<bool> failSpm = new("--fail-spm") { Description = "strike the first domain's SPM with a failure in each step" };
     static readonly Option<int?> patience = new("--patience") { Description = "seconds that the pool has to recover; default 180" };
     static readonly Option<bool> keep = new("--keep") { Description = "keep the logs and the storage even if no fault is found" };
 
@@ -29,7 +33,7 @@ static class WalkCommand
     public static int Run(string[] arguments)
     {
         var command = new RootCommand("Run random operations and failures on three hosts, and check the pool after each step.")
-            { seed, minutes, steps, program, replay, only, without, patience, keep };
+            { seed, minutes, steps, program, replay, only, without, takeover, spare, messages, failSpm, patience, keep };
         command.SetAction(parsed => Environment.GetEnvironmentVariable(DirectoryVariable) is { } directory
             ? Walk(parsed, directory) : RunIsolated(arguments, parsed.GetValue(keep)));
         var parsed = command.Parse(arguments);
@@ -40,6 +44,9 @@ static class WalkCommand
     static Option<string[]> Names(string name, string description) =>
         new Option<string[]>(name) { Description = description, AllowMultipleArgumentsPerToken = true, HelpName = "NAME" }
             .AcceptOnlyFromAmong([.. Generator.Names]);
+
+    static Option<string> Choice(string name, string description, params string[] values) =>
+        new Option<string>(name) { Description = $"{description}; by default the seed selects it" }.AcceptOnlyFromAmong(values);
 
     /// <summary>No process, mount or network link outlives the namespaces, however the walk ends.</summary>
     static int RunIsolated(string[] arguments, bool keepsFiles)
@@ -79,7 +86,9 @@ static class WalkCommand
             return 2;
         }
         Environment.CurrentDirectory = directory;
-        var generator = new Generator(parsed.GetValue(seed), parsed.GetValue(only)!, parsed.GetValue(without)!, tested);
+        var selection = new Selection(parsed.GetValue(only)!, parsed.GetValue(without)!, parsed.GetValue(spare),
+            parsed.GetValue(takeover), parsed.GetValue(messages), parsed.GetValue(failSpm));
+        var generator = new Generator(parsed.GetValue(seed), selection, tested);
         var pool = new Pool(tested, generator.Layout);
         var count = parsed.GetValue(steps) ?? recorded?.Count;
         var limit = parsed.GetValue(minutes) ?? (count is null ? 5 : double.MaxValue);
@@ -92,8 +101,11 @@ static class WalkCommand
         }
         Console.WriteLine($"FAULT: {fault}\nAll commands are in {directory}/commands.log, next to the nodes' logs. To replay the steps:");
         Console.WriteLine($"./spm walk --seed {parsed.GetValue(seed)} --replay {directory}/steps --program {tested}"
-            + string.Concat(new[] { only, without }.Where(option => parsed.GetValue(option) is [_, ..])
-                .Select(option => $" {option.Name} {string.Join(' ', parsed.GetValue(option)!)}")));
+            + string.Concat(new Option[] { only, without, takeover, spare, messages, failSpm }.Select(option => Given(parsed, option))));
         return 1;
     }
+
+    /// <summary>An option as it was typed, or nothing.</summary>
+    static string Given(ParseResult parsed, Option option) => parsed.GetResult(option) is { Implicit: false } result
+        ? $" {option.Name}{string.Concat(result.Tokens.Select(token => $" {token.Value}"))}" : "";
 }

@@ -23,6 +23,10 @@ static class Failures
         var spm = pool.Spms[domain];
         var host = pool.Involved is [_, ..] && !random.OneIn(3) ? random.Pick(pool.Involved)
             : random.Pick([spm, spm, user.AnyHost, .. pool.Guests.Select(guest => guest.Vm.Host)]);
+        if (pool.Layout.FailsSpm)
+        {
+            (domain, spm, host) = (Pool.Main, pool.Spms[Pool.Main], pool.Spms[Pool.Main]);
+        }
         var isLong = random.OneIn(2) && pool.Layout.LongOutages;
         var duration = Pool.IoTimeout * ((isLong ? 14 : 0) + 3 * random.NextDouble());
         // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
