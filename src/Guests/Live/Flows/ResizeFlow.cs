@@ -31,7 +31,8 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             return;
         }
-        var image = (await guest.GraphAsync()).Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
+        var graph = await guest.GraphAsync();
+        var image = graph.Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
         try
         {
             if (image?.SizeBytes >= volume.Slot!.CapacityBytes)
@@ -45,7 +46,9 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 await Host.AwaitSwitchableAsync([volume.Uuid]);
                 await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
                 await Checkpoints.RemoveBrokenAsync(guest.Orders, image);
-                await guest.Orders.RunAsync("block_resize", new { NodeName = image.Node, Size = volume.Slot.CapacityBytes });
+                // QEMU notifies only the users of the node that is resized, and the device's node may be a filter above the image.
+                var root = graph.Chains.FirstOrDefault(chain => chain.Images[0].Node == image.Node)?.Root ?? image.Node;
+                await guest.Orders.RunAsync("block_resize", new { NodeName = root, Size = volume.Slot.CapacityBytes });
                 image = image with { SizeBytes = volume.Slot.CapacityBytes };
             }
         }
