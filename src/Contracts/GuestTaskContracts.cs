@@ -47,6 +47,9 @@ public abstract record GuestWork
         /// Maps a volume UUID to the task id of an earlier backup. A disk that has that backup's checkpoint is exported incrementally.
         /// </summary>
         public IReadOnlyDictionary<string, string>? Bases { get; init; }
+
+        /// <summary>True if the client reads only the changed blocks of an incremental export. The others may then read as zeros.</summary>
+        public bool? ReadsOnlyChanges { get; init; }
     }
 
     /// <param name="To">The other pool's node on the same host.</param>

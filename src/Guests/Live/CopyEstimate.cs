@@ -32,6 +32,34 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
         await RequireAsync(space, source, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target), "merged");
     }
 
+    /// <summary>For a backup that copies these disks whole. Their layers may overlap, so only the largest of each is certain.</summary>
+    public static async Task RequireStagingAsync(LiveHost host, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
+    {
+        var mostBytes = disks.Sum(disk => disk.Volumes.Sum(volume => volume.AllocatedBytes));
+        await MaintenanceSpace.RequireAsync(await host.Volumes.SpaceAsync(), mostBytes, async () =>
+        {
+            var bytes = 0L;
+            foreach (var disk in disks)
+            {
+                bytes += await new CopyEstimate(host, guest, disk).LargestLayerBytesAsync();
+            }
+            return bytes;
+        }, $"guest '{guest.Name}' has an I/O thread and a QEMU before 9.0, so its backup needs a temporary copy, which was not started");
+    }
+
+    async Task<long> LargestLayerBytesAsync()
+    {
+        try
+        {
+            return (await Task.WhenAll(disk.Volumes.Select(DataBytesAsync))).Max();
+        }
+        catch (Qcow2Refused)
+        {
+            // The image has grown while it was read. The backup still stops at the reserve.
+            return 0;
+        }
+    }
+
     Task RequireAsync(PoolSpace space, VolumeInfo source, long extraBytes, Func<Task<long>> measure, string verb) =>
         MaintenanceSpace.RequireAsync(space, source.AllocatedBytes + extraBytes, async () =>
         {

@@ -40,7 +40,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     {
         await using var node = TokenClient.OfUser(url);
         domain = (await node.StatusAsync()).Domain;
-        await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds }, on);
+        await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true }, on);
         try
         {
             await (running is null ? new FailoverWait([node], progress, stop).RunAsync(RestartAsync)

@@ -16,6 +16,8 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
 
     public string[] Disks => disks;
 
+    public DiskTuning Tuning { get; set; } = new("");
+
     public ChildProcess Process { get; private set; } = null!;
 
     public QmpRelay Relay { get; private set; } = null!;
@@ -57,7 +59,7 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
             "-nodefaults", "-display", "none", "-m", "32", "-chardev", $"file,id=said,path={Serial},append=on", "-serial", "chardev:said",
             "-qmp", $"unix:{qmp},server=on,wait=off", "-qmp", $"unix:{qmp}.own,server=on,wait=off",
             "-blockdev", $"driver=file,node-name=boot,filename={boot},read-only=on", "-device", "virtio-blk-pci,drive=boot,bootindex=0",
-            .. active.SelectMany((disk, number) => $"{disk.Disk!.Qemu},id=disk{number},bootindex={number + 1}".Split(' ')), .. more,
+            .. active.SelectMany((disk, number) => Tuning.Arguments(disk.Disk!.Qemu, number)), .. more,
         ]);
         await LivePool.WaitAsync("QEMU starts", () => File.Exists(qmp + ".own"));
         return qmp;
@@ -74,7 +76,7 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
 
     /// <summary>Runs a qemu-io command on the first disk.</summary>
     public Task IoAsync(string command) =>
-        AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d disk0/virtio-backend \"{command}\"" });
+        AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d {Tuning.FirstDevice} \"{command}\"" });
 
     public Task WritesOnAsync(int more = 10)
     {
@@ -85,7 +87,7 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
     /// <summary>Writes zeros as data behind what the guest uses of its first disk: more than a new volume has, so that it grows.</summary>
     public async Task FillAsync(int fromMebibytes = 80, int livesAgo = 0)
     {
-        await AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d disk0/virtio-backend \"write -q -P 0 {fromMebibytes}M 136M\"" }, livesAgo);
+        await AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d {Tuning.FirstDevice} \"write -q -P 0 {fromMebibytes}M 136M\"" }, livesAgo);
         await WritesOnAsync();
     }
 

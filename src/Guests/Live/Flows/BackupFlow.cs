@@ -2,13 +2,16 @@ namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>
 /// Exports a point-in-time view of a guest's disks on QEMU's NBD server. Before the guest overwrites a block, QEMU copies it to a scratch
-/// volume.
+/// volume. For a QEMU that would not survive such an export, <see cref="BackupStaging"/> copies all data there first.
 /// </summary>
 sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
     const string Changed = "changed";
 
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50), LongestPause = TimeSpan.FromSeconds(3);
+
+    bool isStaged;
+    long guestRanAt;
 
     ReserveWatch Reserve => field ??= new(Host.Volumes.SpaceAsync, Host.Clock);
 
@@ -19,6 +22,13 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var checkpoint = new Checkpoint(SnapshotList.Checked(backup.Checkpoint, "checkpoint"), Work.Id, Host.Clock.GetUtcNow().ToUnixTimeMilliseconds());
         var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim(), backup.Bases?.GetValueOrDefault(disk.Top.Name))).ToList();
         await RequireRoomAsync("the backup was not started");
+        isStaged = await BackupStaging.IsNeededAsync(guest.Orders);
+        // A client that may read unchanged blocks needs them in the scratch volume, too.
+        var staged = bases.ConvertAll(since => backup.ReadsOnlyChanges == true ? since : null);
+        if (isStaged)
+        {
+            await CopyEstimate.RequireStagingAsync(Host, guest, [.. disks.Where((_, number) => staged[number] is null)]);
+        }
         var socket = backup.Socket ?? await StartServerAsync(guest);
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
@@ -29,11 +39,16 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             // libvirt does not know the scratch volume, so it gives QEMU no access to a block device for it.
             var route = guest.LibvirtDomain is null ? DataRoute.Default : DataRoute.Socket;
             var scratch = guest.Admit(await Host.Volumes.OpenAsync(layers[number].Volume, route), isKnown: false);
-            await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(scratch, NameOf(number), disk.Image.Node));
+            await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(scratch, NameOf(number), isStaged ? null : disk.Image.Node));
         }
         guest.Watch.PollNow();
-        var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number]));
+        var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number], staged[number]));
         await Quiescence.RunAsync(Host, Work, await guest.ControlAsync(), quiesce, () => guest.Orders.TransactAsync(actions));
+        guestRanAt = Work.PolledAt = Host.Clock.GetTimestamp();
+        if (isStaged && !await StageAsync(guest, staged, backup.IdleSeconds))
+        {
+            return;
+        }
         foreach (var (number, disk) in disks.Index())
         {
             await guest.Orders.RunAsync("block-export-add", new { Type = "nbd", Id = NameOf(number), NodeName = NameOf(number), disk.Top.Name, Bitmaps = bases[number] is null ? null : new[] { Changed } });
@@ -43,14 +58,18 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             Exports = [.. disks.Zip(bases, (disk, since) => new BackupExport(
                 disk.Top.Name, $"{disk.Top.Slot!.Image}", disk.Top.Alias, disk.Image.SizeBytes, socket, since is null ? null : $"qemu:dirty-bitmap:{Changed}", since?.Task))],
         };
-        await AwaitReaderAsync(guest, disks.Count, backup.IdleSeconds);
+        await AwaitReaderAsync(guest, isStaged ? 0 : disks.Count, backup.IdleSeconds);
     }
 
     public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
     {
         // Remove the exports first: without its job, an export would expose the guest's new writes.
         await RemoveAllAsync(async () => (await guest.GraphAsync()).Exports, id => guest.Orders.TryAsync("block-export-del", new { Id = id, Mode = "hard" }));
-        await RemoveAllAsync(async () => (await guest.Orders.JobsAsync()).Select(job => job.Id), id => guest.Orders.TryAsync("job-cancel", new { Id = id }));
+        await RemoveAllAsync(async () => (await guest.Orders.JobsAsync()).Select(job => job.Id), async id =>
+        {
+            await guest.Orders.TryAsync("job-cancel", new { Id = id });
+            await guest.Orders.TryAsync("job-dismiss", new { Id = id });
+        });
         var graph = await guest.GraphAsync();
         if (Work.Note.HasStarted && graph.Exports.Count == 0)
         {
@@ -83,13 +102,21 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 : "Checkpoints are lost when QEMU is killed, and by a snapshot or revert while no guest is running."));
     }
 
-    static IEnumerable<QmpAction> Actions(LiveDisk disk, string scratch, Checkpoint checkpoint, Checkpoint? since)
+    /// <param name="staged">The checkpoint whose changes suffice for a staged backup; null if it needs all data.</param>
+    IEnumerable<QmpAction> Actions(LiveDisk disk, string scratch, Checkpoint checkpoint, Checkpoint? since, Checkpoint? staged)
     {
         // Start the job first: that holds the guest's writes until the end of the transaction.
-        yield return new("blockdev-backup", new { JobId = scratch, Device = disk.Image.Node, Target = scratch, Sync = "none" });
+        yield return isStaged ? BackupStaging.Job(disk, scratch, staged)
+            : new("blockdev-backup", new { JobId = scratch, Device = disk.Image.Node, Target = scratch, Sync = "none" });
         yield return new("block-dirty-bitmap-add", new { disk.Image.Node, Name = checkpoint.Bitmap, Persistent = disk.Image.KeepsBitmaps });
         if (since is null)
         {
+            yield break;
+        }
+        if (isStaged && staged is not null)
+        {
+            // The job has locked the checkpoint's bitmap. This one records what the job copies, which is the same.
+            yield return new("block-dirty-bitmap-add", new { Node = scratch, Name = Changed });
             yield break;
         }
         yield return new("block-dirty-bitmap-add", new { Node = scratch, Name = Changed, Disabled = true });
@@ -119,32 +146,68 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
     }
 
+    /// <returns>False if the task was cancelled.</returns>
+    async Task<bool> StageAsync(LiveGuest guest, List<Checkpoint?> staged, double idleSeconds)
+    {
+        while (await JobsAsync(guest, staged.Count) is var jobs && !await BackupStaging.AdvanceAsync(guest, jobs))
+        {
+            if (Work.IsCancelled)
+            {
+                return false;
+            }
+            Work.Progress = 0.5 * jobs.Sum(job => job.DoneBytes) / Math.Max(1, jobs.Sum(job => job.TotalBytes));
+            await RequireHarmlessAsync(guest, idleSeconds);
+            await Host.PauseAsync(PollInterval);
+        }
+        foreach (var (number, changes) in staged.Index())
+        {
+            await BackupStaging.DetachAsync(guest.Orders, NameOf(number));
+            if (changes is not null)
+            {
+                await guest.Orders.RunAsync("block-dirty-bitmap-disable", new { Node = NameOf(number), Name = Changed });
+            }
+        }
+        return true;
+    }
+
     async Task AwaitReaderAsync(LiveGuest guest, int jobs, double idleSeconds)
     {
-        for (var ran = Work.PolledAt = Host.Clock.GetTimestamp(); !Work.IsCancelled; await Host.PauseAsync(PollInterval))
+        for (; !Work.IsCancelled; await Host.PauseAsync(PollInterval))
         {
             // Read the flag before querying the jobs: the client's data is consistent only if the jobs are still running afterwards.
             var isRead = Work.IsFinished;
-            if ((await guest.Orders.JobsAsync()).Count(job => IsOurs(job.Id)) < jobs)
-            {
-                throw Refusal.Conflict("another program stopped the backup job in QEMU. The data that was read is not a valid backup.");
-            }
+            await JobsAsync(guest, jobs);
             if (isRead)
             {
                 Work.SaveBestEffort(Work.Note with { IsDone = true });
                 return;
             }
-            await RequireRoomAsync("backup aborted");
-            ran = guest.Watch.State.RunStatus == "io-error" ? ran : Host.Clock.GetTimestamp();
-            if (Host.Clock.GetElapsedTime(ran) > LongestPause)
-            {
-                throw Refusal.NoSpace(
-                    "backup aborted: the guest is paused on a storage error. Its scratch volume may have filled the pool.");
-            }
-            if (Host.Clock.GetElapsedTime(Work.PolledAt).TotalSeconds > idleSeconds)
-            {
-                throw Refusal.Unavailable($"backup aborted: no client has polled it for {idleSeconds:0} s.");
-            }
+            await RequireHarmlessAsync(guest, idleSeconds);
+        }
+    }
+
+    async Task<List<BlockJob>> JobsAsync(LiveGuest guest, int expected)
+    {
+        var jobs = (await guest.Orders.JobsAsync()).Where(job => IsOurs(job.Id)).ToList();
+        if (jobs.Count < expected)
+        {
+            throw Refusal.Conflict("another program stopped the backup job in QEMU. The data that was read is not a valid backup.");
+        }
+        return jobs;
+    }
+
+    /// <summary>Aborts a backup that takes the guests' space, or that has lost its client.</summary>
+    async Task RequireHarmlessAsync(LiveGuest guest, double idleSeconds)
+    {
+        await RequireRoomAsync("backup aborted");
+        guestRanAt = guest.Watch.State.RunStatus == "io-error" ? guestRanAt : Host.Clock.GetTimestamp();
+        if (Host.Clock.GetElapsedTime(guestRanAt) > LongestPause)
+        {
+            throw Refusal.NoSpace("backup aborted: the guest is paused on a storage error. Its scratch volume may have filled the pool.");
+        }
+        if (Host.Clock.GetElapsedTime(Work.PolledAt).TotalSeconds > idleSeconds)
+        {
+            throw Refusal.Unavailable($"backup aborted: no client has polled it for {idleSeconds:0} s.");
         }
     }
 

@@ -1,0 +1,55 @@
+using System.Text.Json.Nodes;
+
+namespace OvirtSpm.Guests.Live.Flows;
+
+/// <summary>Copies a backup's data into its scratch volumes, so that QEMU can export them apart from the guest's disks.</summary>
+/// <remarks>
+/// Before 9.0, QEMU closes an NBD connection in the thread that serves the export. With the fix for CVE-2024-7409, it aborts if that is an
+/// I/O thread. No client can promise to stay connected, so the export must be in the main thread, and cannot have the disk as its backing.
+/// </remarks>
+static class BackupStaging
+{
+    public static async Task<bool> IsNeededAsync(GuestOrders orders)
+    {
+        try
+        {
+            // A disk enters its I/O thread only when the guest's driver starts, so the disk's present thread says nothing.
+            return await orders.VersionAsync() < new Version(9, 0) && (await orders.RunAsync("query-iothreads")).GetArrayLength() > 0;
+        }
+        catch (QmpCommandException)
+        {
+            // qemu-storage-daemon lacks the command.
+            return false;
+        }
+    }
+
+    /// <param name="changes">The checkpoint whose changes are copied; null for all data.</param>
+    public static QmpAction Job(LiveDisk disk, string scratch, Checkpoint? changes) => new("blockdev-backup", new
+    {
+        JobId = scratch, Device = disk.Image.Node, Target = scratch, Sync = changes is null ? "full" : "bitmap",
+        Bitmap = changes?.Bitmap, BitmapMode = changes is null ? null : "never", OnTargetError = "enospc", AutoDismiss = false,
+    });
+
+    /// <summary>Resumes the jobs that have outrun the extends of their scratch volumes.</summary>
+    /// <returns>Whether all jobs have succeeded.</returns>
+    public static async Task<bool> AdvanceAsync(LiveGuest guest, IReadOnlyList<BlockJob> jobs)
+    {
+        if (jobs.FirstOrDefault(job => job.Error is not null) is { } failed)
+        {
+            throw Refusal.Unavailable($"backup aborted: QEMU could not copy the disk to its scratch volume: {failed.Error}.");
+        }
+        foreach (var job in jobs.Where(job => job is { Status: "paused", IoStatus: "nospace" }))
+        {
+            guest.Watch.PollNow();
+            await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+        }
+        return jobs.All(job => job.Status == "concluded");
+    }
+
+    /// <summary>Moves a complete scratch volume to QEMU's main thread.</summary>
+    public static async Task DetachAsync(GuestOrders orders, string scratch)
+    {
+        await orders.RunAsync("job-dismiss", new { Id = scratch });
+        await orders.RunAsync("x-blockdev-set-iothread", new JsonObject { ["node-name"] = scratch, ["iothread"] = null });
+    }
+}
