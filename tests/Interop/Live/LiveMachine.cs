@@ -18,6 +18,9 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
 
     public DiskTuning Tuning { get; set; } = new("");
 
+    /// <summary>A SCSI disk announces its new size by failing one request, which the guest repeats.</summary>
+    public bool MayFailOnce { get; set; }
+
     public ChildProcess Process { get; private set; } = null!;
 
     public QmpRelay Relay { get; private set; } = null!;
@@ -32,6 +35,10 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
         get
         {
             var said = File.Exists(Serial) ? BootSectorGuest.Said(Serial) : "";
+            if (MayFailOnce && said.IndexOf('!') is >= 0 and var failed)
+            {
+                said = said.Remove(failed, 1);
+            }
             Assert.False(said.AsSpan().ContainsAnyExcept('.'), $"the guest said '{said.Trim('.').FirstOrDefault()}' after {said.AsSpan().IndexOfAnyExcept('.')} writes");
             return said.Length;
         }

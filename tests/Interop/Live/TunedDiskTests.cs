@@ -43,9 +43,7 @@ public sealed class TunedDiskTests
         await LoseClientAsync(pool);
         await LoseNodeAsync(pool);
         await ChangeChainAsync(pool);
-        await pool.RunAsync(new GuestWork.Move(other.Host.Url));
-        await pool.Guest.WritesOnAsync();
-        await other.RunAsync(new GuestWork.Move(pool.Host.Url) { Disks = ["db"] });
+        await MoveAsync(pool, other);
         await MigrateAsync(pool, pool.Nodes[0]);
         await MigrateAsync(pool, pool.Host);
         await pool.VerifyAsync();
@@ -56,7 +54,6 @@ public sealed class TunedDiskTests
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");
         await StartAsync(pool, "iothread");
-        var version = (await pool.Guest.AskAsync("query-version")).GetProperty("qemu").GetProperty("major").GetInt32();
         var to = pool.Cluster.Run.At("backups");
         await pool.Guest.IoAsync("write -q -P 7 70M 154M");
         await pool.SpmAsync("volume resize db 400M");
@@ -67,7 +64,7 @@ public sealed class TunedDiskTests
         await pool.SpmAsync($"volume create --alias filler --format raw --no-zero --size {(freeBytes >> 20) - 296}M");
 
         var full = $"volume backup db --to {to} --checkpoint c2";
-        await (version < 9 ? pool.RefusedAsync(full, "needs a temporary copy") : pool.SpmAsync(full));
+        await (await HasOldQemuAsync(pool) ? pool.RefusedAsync(full, "needs a temporary copy") : pool.SpmAsync(full));
         await pool.SpmAsync($"volume backup db --to {to} --checkpoint c3 --since c1");
         await pool.Guest.WritesOnAsync();
     }
@@ -100,8 +97,10 @@ public sealed class TunedDiskTests
         }
         var device = (await guest.AskAsync("query-block"))[1].GetProperty("inserted");
         Assert.Equal(240 << 20, device.GetProperty("image").GetProperty("virtual-size").GetInt64());
+        guest.MayFailOnce = guest.Tuning.Has("scsi");
         await guest.AskAsync("cont");
         await guest.WritesOnAsync();
+        Assert.Equal(guest.MayFailOnce, BootSectorGuest.Said(guest.Serial).Contains('!'));
     }
 
     /// <summary>A full backup, an increment, and an increment whose client reads the unchanged blocks, too.</summary>
@@ -168,6 +167,21 @@ public sealed class TunedDiskTests
         }
         await pool.SpmAsync("disk compact db");
     }
+
+    static async Task MoveAsync(LivePool pool, LivePool other)
+    {
+        if (pool.Guest.Tuning.Has("iothread") && pool.Guest.Tuning.Has("throttle") && await HasOldQemuAsync(pool))
+        {
+            await pool.RefusedAsync(new GuestWork.Move(other.Host.Url), "while the guest is off");
+            return;
+        }
+        await pool.RunAsync(new GuestWork.Move(other.Host.Url));
+        await pool.Guest.WritesOnAsync();
+        await other.RunAsync(new GuestWork.Move(pool.Host.Url) { Disks = ["db"] });
+    }
+
+    static async Task<bool> HasOldQemuAsync(LivePool pool) =>
+        (await pool.Guest.AskAsync("query-version")).GetProperty("qemu").GetProperty("major").GetInt32() < 9;
 
     static async Task MigrateAsync(LivePool pool, TestNode to)
     {

@@ -22,7 +22,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var checkpoint = new Checkpoint(SnapshotList.Checked(backup.Checkpoint, "checkpoint"), Work.Id, Host.Clock.GetUtcNow().ToUnixTimeMilliseconds());
         var bases = disks.Select(disk => BaseOf(disk, backup.Since?.Trim(), backup.Bases?.GetValueOrDefault(disk.Top.Name))).ToList();
         await RequireRoomAsync("the backup was not started");
-        isStaged = await BackupStaging.IsNeededAsync(guest.Orders);
+        isStaged = await OldIoThreads.AreUsedAsync(guest.Orders);
         // A client that may read unchanged blocks needs them in the scratch volume, too.
         var staged = bases.ConvertAll(since => backup.ReadsOnlyChanges == true ? since : null);
         if (isStaged)

@@ -9,20 +9,6 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// </remarks>
 static class BackupStaging
 {
-    public static async Task<bool> IsNeededAsync(GuestOrders orders)
-    {
-        try
-        {
-            // A disk enters its I/O thread only when the guest's driver starts, so the disk's present thread says nothing.
-            return await orders.VersionAsync() < new Version(9, 0) && (await orders.RunAsync("query-iothreads")).GetArrayLength() > 0;
-        }
-        catch (QmpCommandException)
-        {
-            // qemu-storage-daemon lacks the command.
-            return false;
-        }
-    }
-
     /// <param name="changes">The checkpoint whose changes are copied; null for all data.</param>
     public static QmpAction Job(LiveDisk disk, string scratch, Checkpoint? changes) => new("blockdev-backup", new
     {

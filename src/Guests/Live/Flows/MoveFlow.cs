@@ -22,6 +22,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     {
         var (move, disk) = ((GuestWork.Move)asked, disks[0]);
         RefuseExclusive(disks);
+        await OldIoThreads.RefuseMirrorUnderThrottleAsync(guest, disk);
         await using var other = new NodeClient(move.To, TimeSpan.FromMinutes(5), isForeign: true);
         var there = await other.StatusAsync();
         if (there.Domain == $"{Host.Membership.ControlArea.Uuid}" || there.HostId == 0)
