@@ -28,7 +28,7 @@ internal static class VerifyingGuest
         0xE6, 0x40,                                // out 0x40,al
         0xFA,                                      // cli
         0x8C, 0x1E, 0x32, 0x00,                    // mov ds:0x32,ds
-        0xC7, 0x06, 0x30, 0x00, 0xA9, 0x7C,        // mov word ds:0x30,idle: IRQ 4
+        0xC7, 0x06, 0x30, 0x00, 0xAE, 0x7C,        // mov word ds:0x30,idle: IRQ 4
         0xBA, 0xD0, 0x04,                          // mov dx,0x4d0
         0xB0, 0x10,                                // mov al,0x10
         0xEE,                                      // out dx,al: level-triggered
@@ -84,8 +84,9 @@ internal static class VerifyingGuest
         0xC3,                                      // ret
         // fail:
         0x58,                                      // pop ax
+        0xC6, 0x06, 0x12, 0x7D, 0x08,              // mov byte ds:0x7d12,8: the BIOS has cleared the packet's sector count
         0xB0, 0x21,                                // mov al,0x21
-        0xEB, 0xC2,                                // jmp say
+        0xEB, 0xBD,                                // jmp say
         // idle:
         0xFB,                                      // sti
         0xF4,                                      // hlt

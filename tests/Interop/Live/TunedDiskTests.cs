@@ -24,10 +24,10 @@ public sealed class TunedDiskTests
     }
 
     [Theory(Explicit = true)]
-    [InlineData("block", "iothread multiqueue copy-on-read throttle")]
-    [InlineData("file", "iothread iotune")]
     [InlineData("block", "scsi iothread multiqueue iotune")]
     [InlineData("file", "scsi iothread copy-on-read")]
+    [InlineData("block", "iothread multiqueue copy-on-read throttle")]
+    [InlineData("file", "iothread iotune")]
     [InlineData("block", "sata iotune")]
     [InlineData("file", "sata throttle")]
     [InlineData("block", "multiqueue copy-on-read")]
