@@ -38,10 +38,10 @@ static class CommonOptions
         Description = "with --domain: if the SPM appears dead, wait until it is proven dead and take over",
     };
 
-    public static Option<string> Takeover() => new Option<string>("--takeover")
+    public static Option<string> Takeover(string? byDefault = null) => new Option<string>("--takeover")
     {
-        Description = "proven (the default): a failed SPM is replaced once it is proven dead; quick: it is deposed after 3 s of silence, "
-            + "and one late metadata write is possible even with a watchdog",
+        Description = "proven: a failed SPM is replaced once it is proven dead; quick: it is deposed after 3 s of silence, "
+            + "and one late metadata write is possible even with a watchdog" + (byDefault is null ? "" : $"; default {byDefault}"),
     }.AcceptOnlyFromAmong("quick", "proven");
 
     public static Option<bool> WaitForDead() => new("--wait")

@@ -32,7 +32,7 @@ static class DomainCreateVerb
         Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe); a file domain needs none",
         DefaultValueFactory = _ => 60,
     };
-    static readonly Option<string> takeover = CommonOptions.Takeover();
+    static readonly Option<string> takeover = CommonOptions.Takeover("proven");
     static readonly Option<string> extent = new("--extent-size")
     {
         Description = "volumes grow in steps of this size; oVirt supports only 128M",

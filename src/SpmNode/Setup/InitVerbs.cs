@@ -37,7 +37,7 @@ static class InitVerbs
             Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe)",
             DefaultValueFactory = _ => 60,
         };
-        var takeover = CommonOptions.Takeover();
+        var takeover = CommonOptions.Takeover("quick on a LUN");
         var command = new Command("init", "Create a pool with this machine as its first host. Shows the plan and prompts for confirmation.")
         {
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, takeover, config, sectorSize, yes, json,
@@ -45,7 +45,7 @@ static class InitVerbs
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
             Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
                 WatchdogTimeoutSeconds = parsed.GetResult(watchdogTimeout) is { Implicit: false } ? parsed.GetValue(watchdogTimeout) : null,
-                IsQuickTakeover = parsed.GetValue(takeover) == "quick" })));
+                Takeover = parsed.GetValue(takeover) })));
         return command.In(DomainScope.None);
     }
 

@@ -11,8 +11,14 @@ namespace OvirtSpm.SpmNode.Setup;
 /// <param name="Lun">The pool's LUN or directory; null to let <c>spm init</c> find the only empty LUN.</param>
 /// <param name="Address">The address at which other hosts reach this one, with an optional port.</param>
 /// <param name="Config">The path of the settings file to write.</param>
+/// <param name="Takeover">The takeover mode of a new pool; null for quick on a LUN, and proven in a directory.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
-    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, bool IsQuickTakeover = false);
+    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, string? Takeover = null)
+{
+    public bool IsOnLun => !Directory.Exists(Lun);
+
+    public bool IsQuickTakeover => Takeover is null ? IsOnLun : Takeover == "quick";
+}
 
 /// <summary>The steps that add this machine to a pool. They can be shown before they are performed.</summary>
 /// <param name="IsNew">The domain has yet to be created.</param>
@@ -23,7 +29,7 @@ sealed record SetupPlan(
     [
         ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
         ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
-        .. Choice.IsQuickTakeover ? (string[][])[["takeover", "quick: a silent SPM is deposed within seconds"]] : [],
+        .. IsNew && Choice.IsOnLun ? (string[][])[["takeover", Takeover]] : [],
         .. Host.Plan,
         ["settings", Choice.Config],
         ["service", HasUnit ? "spm-node starts now and at every boot" : $"none for these settings: start the node with '{Start}'"],
@@ -32,12 +38,16 @@ sealed record SetupPlan(
     /// <summary>The command that starts a node with these settings.</summary>
     public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Choice.Config}")}";
 
+    string Takeover => Choice.IsQuickTakeover
+        ? "quick: a silent SPM is deposed within seconds ('--takeover proven' waits until it is proven dead)"
+        : "proven: a failed SPM is replaced once it is proven dead, and no disk grows meanwhile";
+
     /// <summary>Plans a new pool. Fails unless the LUN is empty or the directory has no domain.</summary>
     public static async Task<SetupPlan> FirstAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
         var kind = StorageKinds.Named(null, choice.Lun);
-        if (Directory.Exists(choice.Lun) && choice.IsQuickTakeover)
+        if (!choice.IsOnLun && choice.IsQuickTakeover)
         {
             throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
         }

@@ -31,8 +31,8 @@ static class DemoVerb
         kind.AcceptOnlyFromAmong("block", "file", "btrfs", "thin");
         var takeover = new Option<string>("--takeover")
         {
-            Description = "quick: use the default timeouts with quick takeover; proven: use short timeouts, and wait until the SPM is "
-                + "proven dead",
+            Description = "quick (the default on a LUN): the pool that 'spm init' creates; proven: use short timeouts, and wait until "
+                + "the SPM is proven dead",
         }.AcceptOnlyFromAmong("quick", "proven");
         var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
         var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
@@ -46,7 +46,8 @@ static class DemoVerb
             var options = new DemoOptions(
                 parsed.GetValue(hosts), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(lun), parsed.GetValue(keep), parsed.GetValue(json))
             {
-                OnFiles = parsed.GetValue(kind) == "file", IsQuick = parsed.GetValue(takeover) == "quick",
+                OnFiles = parsed.GetValue(kind) == "file",
+                IsQuick = parsed.GetValue(takeover) is { } chosen ? chosen == "quick" : parsed.GetValue(kind) == "block",
             };
             if (options.IsQuick && parsed.GetValue(kind) != "block")
             {

@@ -73,7 +73,8 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
     {
         if (options.IsQuick)
         {
-            view.Report("default timeouts with quick takeover: a silent SPM is deposed within seconds, and the guests use their headroom");
+            view.Report("the settings of 'spm init': a silent SPM is deposed within seconds, and the guests use their headroom meanwhile");
+            view.Report($"the nodes take {2 * Usual.IoTimeout.TotalSeconds:0} s to acquire their host ids");
             return;
         }
         view.Report($"demo timeouts: io timeout 1 s, no watchdog: a dead SPM is replaced within {Demo.FailoverBound.TotalSeconds:0.#} "
@@ -81,7 +82,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         view.Report(options.OnFiles ? "the default for a pool in a directory is 10 s: failover then takes up to "
             + $"{new LeaseTiming(Usual.IoTimeout, TimeSpan.Zero).FailoverBound.TotalSeconds:0.#} s, and guests are not affected"
             : $"the defaults for a pool are 10 s and a 60 s watchdog: failover then takes up to {Usual.FailoverBound.TotalSeconds:0.#} s, "
-                + "and guests that need space meanwhile are paused, unless the pool has --takeover quick");
+                + "and guests that need space meanwhile are paused, unless the pool has quick takeover, as after 'spm init'");
     }
 
     async Task<string> CreateDomainAsync(CancellationToken stop)

@@ -23,7 +23,7 @@ public sealed class DemoInterop : IDisposable
         DemoTools.NeedRoot();
         DemoTools.NeedSanlock();
 
-        using var first = Start();
+        using var first = Start("--takeover", "proven");
         await SaysAsync(first, "guest2 runs on");
         var left = RunOf(first);
         Assert.NotEmpty(MarkedWith(left));
@@ -56,7 +56,7 @@ public sealed class DemoInterop : IDisposable
     public async Task A_run_that_is_asked_to_stop_leaves_nothing()
     {
         DemoTools.Need("qemu-system-x86_64");
-        using var run = Start();
+        using var run = Start("--takeover", "proven");
         await SaysAsync(run, "guest1 runs on");
         var directory = RunOf(run);
         ProcessIdentity.Of(run.Id)!.Value.Signal(Native.SIGTERM);
@@ -101,8 +101,8 @@ public sealed class DemoInterop : IDisposable
         Assert.Equal(3, summary.GetProperty("hosts").GetInt32());
         Assert.True(summary.GetProperty("extends").GetInt32() >= 4, $"{summary}");
         Assert.Equal(0, summary.GetProperty("guestWriteErrors").GetInt32());
-        Assert.Equal(12.5, summary.GetProperty("failoverBoundSeconds").GetDouble());
-        Assert.InRange(summary.GetProperty("failoverSeconds").GetDouble(), 0.001, 12.5);
+        Assert.Equal(6, summary.GetProperty("failoverBoundSeconds").GetDouble());
+        Assert.InRange(summary.GetProperty("failoverSeconds").GetDouble(), 0.001, 6);
         Assert.True(summary.GetProperty("commits").GetInt32() > 0);
         var history = summary.GetProperty("history").EnumerateArray().Select(one => one.GetProperty("kind").GetString()).ToList();
         Assert.Equal(2, history.Count(kind => kind == "led"));

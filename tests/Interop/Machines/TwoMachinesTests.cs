@@ -36,12 +36,16 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
         var commands = ReadmeCommands();
         Assert.Equal(["init", "join", "disk create db"], commands.Select(command => Verb().Match(command).Groups[1].Value));
         // Without systemd there is nothing that starts the node.
-        Assert.Contains("Start the node: spm node", (await hosta.TypeAsync(commands[0] + " --io-timeout 1 --watchdog-timeout 0 --yes")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Matches("takeover +proven", (await hosta.TypeAsync(commands[0] + " --takeover proven")).Succeeded().Output);
+        var plan = (await hosta.TypeAsync(commands[0] + " --io-timeout 1 --watchdog-timeout 0 --yes")).Succeeded().Output;
+        Assert.Contains("Start the node: spm node", plan, StringComparison.Ordinal);
+        Assert.Matches("takeover +quick", plan);
         await hosta.StartNodeAsync("spm node");
-        (await hostb.TypeAsync(commands[1] + " --yes")).Succeeded();
+        Assert.DoesNotContain("takeover", (await hostb.TypeAsync(commands[1] + " --yes")).Succeeded().Output, StringComparison.Ordinal);
         await hostb.StartNodeAsync("spm node");
         await Task.WhenAny(hosta.SaysAsync("SPM with epoch"), hostb.SaysAsync("SPM with epoch"));
         (await hosta.TypeAsync(commands[2])).Succeeded();
+        Assert.Matches("takeover +quick", (await hosta.TypeAsync("spm domain info")).Succeeded().Output);
         (await hostb.TypeAsync($"spm volume create --size 1G --alias second --url http://{Two}:7400")).Succeeded();
         foreach (var (machine, address, volume) in new[] { (hosta, One, "db"), (hostb, Two, "second") })
         {
