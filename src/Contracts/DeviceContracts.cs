@@ -51,12 +51,22 @@ public sealed record RemoveDeviceReply(string Path, string PvUuid, bool IsErased
 /// <param name="Hint">Where to look for that LUN, besides the configured devices.</param>
 public sealed record DeviceViewRequest(string? Candidate = null, string? Hint = null) : IVolumeGroupRequest<DeviceViewReply>
 {
+    /// <summary>R51: instead of reporting its LUNs, the host stops mapping the end of this read-only volume.</summary>
+    public VolumeLimit? Shorten { get; init; }
+
     bool IPoolRequest.OnlyReads => true;
 }
 
+/// <summary>The size to which a volume is about to be reduced.</summary>
+public sealed record VolumeLimit(Guid Volume, long Bytes);
+
 /// <param name="Generation">The generation of the host id; 0 while the host does not hold it.</param>
 /// <param name="Stale">Why the host may still use extents that were moved; null when it does not.</param>
-public sealed record DeviceViewReply(string Domain, int HostId, ulong Generation, IReadOnlyList<SeenDevice> Devices, string? Stale = null);
+public sealed record DeviceViewReply(string Domain, int HostId, ulong Generation, IReadOnlyList<SeenDevice> Devices, string? Stale = null)
+{
+    /// <summary>The result of <see cref="DeviceViewRequest.Shorten"/>. Version 1.1.0 ignores that field, and omits this one.</summary>
+    public bool? IsShortened { get; init; }
+}
 
 /// <param name="Bytes">The size of the LUN; 0 if the host does not see it.</param>
 public sealed record SeenDevice(string PvUuid, long Bytes, string Problem = "");

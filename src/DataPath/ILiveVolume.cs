@@ -35,7 +35,7 @@ interface ILiveVolume
     /// <summary>R12: loads a larger table, unless it is stale or would remap data of the live one.</summary>
     Task<GrowOutcome> GrowAsync(SegmentTable next);
 
-    /// <summary>R43: loads a table of the same length whose extents have the same contents.</summary>
+    /// <summary>R43, R51: loads a table that is no longer than the live one, and whose extents hold the same image.</summary>
     /// <returns>False if the volume is writable; it then keeps its table.</returns>
     Task<bool> RelocateAsync(SegmentTable next);
 

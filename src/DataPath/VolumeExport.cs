@@ -88,7 +88,11 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     {
         lock (guard)
         {
-            table = readOnly && next.AllocatedBytes == table.AllocatedBytes ? next : table;
+            if (readOnly && next.AllocatedBytes <= table.AllocatedBytes)
+            {
+                table = next;
+                held.Grown(next.AllocatedBytes);
+            }
             return Task.FromResult(table == next);
         }
     }

@@ -107,7 +107,8 @@ sealed class TestTerm
         imager = new MarkingImager(lun);
         (Lun, Domain, Term, Counters, Maps) = (lun, domain, term, counters, maps);
         Removal = new VolumeRemoval(term, maps, () => 1, imager, host => Task.FromResult($"host {host}"));
-        Work = new VolumeGroupWork(term, maps, () => 1, host => Task.FromResult($"host {host}"), Removal);
+        var layers = new LayerReduction(term, maps, imager.Content, (host, limit) => Shorten(host, limit), Notes);
+        Work = new VolumeGroupWork(term, maps, () => 1, host => Task.FromResult($"host {host}"), Removal, layers);
         Creation = new VolumeCreation(
             term, maps, () => 1, imager, Removal, Work, GrowthPolicy.Default, new TestChoice(4711 + term.Fence.Epoch), TimeProvider.System, "test"); // not the uuids of the domain's own volumes, nor of a former term's
         Extension = new VolumeExtension(term, maps, () => 1, imager, WriterOfAsync);
@@ -125,6 +126,8 @@ sealed class TestTerm
     readonly MarkingImager imager;
 
     public IReadOnlyList<SegmentReply> Zeroed => imager.Zeroed;
+
+    public ShortenOnHost Shorten { get; set; } = (host, _) => throw Refusal.Conflict($"host {host} has no node.");
 
     public Action? Zeroing
     {

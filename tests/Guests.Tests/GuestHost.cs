@@ -159,7 +159,10 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             new ExportMetrics(meter), log);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, new VolumeActivator(domain, membership, maps, active, exporter, clock, log), guests, growth,
-            new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log);
+            new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log)
+        {
+            AskHost = (url, request) => PeerAt(url).AskAsync(request),
+        };
         var node = new HostNode(membership, leader, volumes, guests, clock, log);
         var service = new NodeService(
             node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),

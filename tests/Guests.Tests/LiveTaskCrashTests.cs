@@ -5,6 +5,8 @@ public sealed class LiveTaskCrashTests
 {
     static readonly GuestWork Snapshot = new GuestWork.Snapshot("s1", Quiesce: "off");
 
+    const long ExtentBytes = 128L << 20;
+
     public static TheoryData<string> Victims => ["node", "SPM", "QEMU"];
 
     [Theory, MemberData(nameof(Victims))]
@@ -22,6 +24,9 @@ public sealed class LiveTaskCrashTests
         GuestWorld.ForEachStep((world, step) =>
         {
             world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+            // Headroom, which a snapshot has to return (R51).
+            var headroom = new ExtendVolumeRequest(4 * ExtentBytes, null, null, null) { Volume = "db" };
+            world.Await(world.Source.CallAsync(node => node.AskAsync(headroom)));
             var qemu = world.Source.StartQemu("running");
             foreach (var next in before.Append(work))
             {
@@ -37,6 +42,13 @@ public sealed class LiveTaskCrashTests
             var tasks = world.Await(world.Source.CallAsync(node => Task.FromResult(node.GuestTasks!.List())));
             Assert.Equal(tasks[^1].State == "done", isDone(chain));
             Assert.True(world.HasCrashed || isDone(chain));
+            Assert.All(chain.Skip(1), snapshot => Assert.Equal(ExtentBytes, snapshot.AllocatedBytes));
+            Assert.All(world.Source.Active, active =>
+                Assert.InRange(active.AllocatedBytes, 1, chain.Single(volume => volume.Volume == active.Volume).AllocatedBytes));
+            if (work == Snapshot && !world.HasCrashed)
+            {
+                Assert.Equal(4 * ExtentBytes, chain[0].AllocatedBytes);
+            }
             if (victim != "QEMU" || !world.HasCrashed)
             {
                 Assert.Equal(("running", chain[0].VirtualSizeBytes), (qemu.Status, qemu.Images.SizeBytes));

@@ -71,7 +71,10 @@ public sealed record GrowthPolicy(
 
     /// <param name="spareBytes">See <see cref="PoolSpace.SpareBytes"/>.</param>
     public static long HeadroomBytes(double sustainedBytesPerSecond, long spareBytes) => (long)Math.Min(
-        Rate(sustainedBytesPerSecond) * HeadroomSpan.TotalSeconds, Math.Clamp(spareBytes / SpareShares, 0, MaximumHeadroomBytes));
+        Rate(sustainedBytesPerSecond) * HeadroomSpan.TotalSeconds, LargestHeadroomBytes(spareBytes));
+
+    /// <inheritdoc cref="HeadroomBytes"/>
+    public static long LargestHeadroomBytes(long spareBytes) => Math.Clamp(spareBytes / SpareShares, 0, MaximumHeadroomBytes);
 
     /// <param name="sizeBytes">The LV's current size.</param>
     /// <param name="maximumBytes">The size limit, such as <see cref="CowSizes.MaximumBytes"/>.</param>

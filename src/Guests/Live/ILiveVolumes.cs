@@ -50,6 +50,9 @@ interface ILiveVolumes
     /// <summary>Restores <see cref="StandByAsync"/> for a volume on a LUN after a restart of the node. Needs no host id.</summary>
     Task HoldWritesAsync(Guid volume);
 
+    /// <summary>Extends an active thin volume without using the reserve. Files grow by themselves.</summary>
+    Task ExtendAsync(Guid volume, long bytes) => Task.CompletedTask;
+
     /// <summary>Changes the access mode of a volume in a running guest's chain.</summary>
     Task SetUseAsync(Guid volume, LayerUse use);
 

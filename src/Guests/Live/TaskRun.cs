@@ -120,6 +120,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         {
             await Quiescence.ThawAsync(host, task, guest);
             await guest.Orders.TryAsync("blockdev-del", new { NodeName = task.Name });
+            await flow.AfterConclusionAsync();
         }
         await host.Settled(task.Note.Qmp);
         host.Notes.Remove(task.Id);

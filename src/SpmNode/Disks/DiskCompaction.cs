@@ -18,6 +18,7 @@ sealed class DiskCompaction(DiskRunner runner)
         }
         var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
         await (chain.Host is null ? EarlierSpm.RefuseAsync(node, "compacts only the disks of running guests") : Task.CompletedTask);
+        await ReduceSnapshotsAsync(node, chain);
         // An interrupted run has taken its snapshot already.
         var left = chain.Snapshots.FirstOrDefault(one => one.Name == Snapshot);
         runner.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
@@ -36,6 +37,35 @@ sealed class DiskCompaction(DiskRunner runner)
             var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {above.Volume}', or release the "
                 + $"partial copy with 'spm snapshot delete {above.Volume} {Snapshot}'.";
             throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
+        }
+    }
+
+    /// <summary>R51: frees the unused space of the disk's snapshots. It runs first, because the copy may need that space.</summary>
+    async Task ReduceSnapshotsAsync(NodeClient node, SnapshotsReply chain)
+    {
+        if (chain.Snapshots is [] || await node.AskAsync(new GetDomainRequest()) is not { Kind: "block" } domain)
+        {
+            return;
+        }
+        var freedBytes = 0L;
+        foreach (var snapshot in chain.Snapshots.Where(one => one.State == "ready" && one.AllocatedBytes > domain.ExtentSizeBytes))
+        {
+            try
+            {
+                if ((await node.AskAsync(new GetVolumeRequest(snapshot.Volume))).Format == "cow")
+                {
+                    var reduced = await node.AskAsync(new VolumeChange.Reduce { Volume = snapshot.Volume });
+                    freedBytes += snapshot.AllocatedBytes - reduced.AllocatedBytes;
+                }
+            }
+            catch (Refusal refused)
+            {
+                runner.Progress.Note($"snapshot '{snapshot.Name}' keeps its unused space: {refused.Message}");
+            }
+        }
+        if (freedBytes > 0)
+        {
+            runner.Progress.Note($"the snapshots have returned {SizeText.Format(freedBytes)} of unused space to the pool.");
         }
     }
 }

@@ -32,6 +32,7 @@ sealed class DiskReplacement(ImageWork work)
         using var lockedNew = work.Locks.Take([uuid]);
         VolumeSlot Promoted(VolumeSlot slot) => slot.AsTop() with { Description = disk.Description, DiskType = disk.DiskType };
         ImageWork.RefuseOverfull(former.Name, work.Find(created.Name).Slot!, What, Promoted);
+        await work.TryReduceReadOnlyAsync(former);
         await work.WriteSlotAsync(former, slot => Retired(slot, created.Slot!.CreatedUnixSeconds));
         var top = await work.WriteSlotAsync(created, Promoted);
         work.Fenced(top.Name);

@@ -27,6 +27,7 @@ sealed class ImageLabels(ImageWork work)
         // A host that has the volume active for writing would keep changing data that clones assume to be immutable.
         await using var hold = await work.HoldAsync([volume]);
         volume = ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "cannot become a template");
+        await work.TryReduceReadOnlyAsync(volume);
         volume = await work.WriteSlotAsync(volume, now => ImageWork.Raise(now with { Role = VolumeRole.Shared }, generation));
         work.Fenced(volume.Name);
         return volume;

@@ -90,6 +90,19 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <param name="bytes">The new absolute size.</param>
     public abstract Task ReduceAsync(VolumeInfo volume, long bytes);
 
+    /// <summary>Whether thin volumes get their space before it is written to, and so can have unused space at their end.</summary>
+    public virtual bool AllocatesAhead => false;
+
+    /// <summary>
+    /// R51: frees the unused space of a volume that hosts may be reading. The caller has locked it, and ensures that no host can start
+    /// writing to it: the volume is held, or is a parent or template that no unfinished live operation involves.
+    /// </summary>
+    /// <exception cref="Refusal">The volume keeps its size.</exception>
+    public virtual Task ReduceReadOnlyAsync(VolumeInfo volume) => Task.CompletedTask;
+
+    /// <summary>Like <see cref="ReduceReadOnlyAsync"/>, but only logs why the volume keeps its size.</summary>
+    public virtual Task TryReduceReadOnlyAsync(VolumeInfo volume) => Task.CompletedTask;
+
     /// <summary>Records a new parent for the volume. The caller ensures that the disk's contents stay the same.</summary>
     public abstract Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent);
 

@@ -18,6 +18,9 @@ namespace OvirtSpm.VolumeOps.Live;
 /// </remarks>
 sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore decisions)
 {
+    /// <summary>The operations whose reduction is running, or has failed once. The caller serializes all conclusions.</summary>
+    readonly HashSet<ulong> reducing = [];
+
     public async Task EndAsync(ulong operation, LiveEnding how)
     {
         var formerTops = Marked(operation).Where(volume => volume.Mark!.Kind == LiveKind.Revert).SelectMany(top => work.Volumes.Where(volume => volume.Name == top.Mark!.Text));
@@ -29,6 +32,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         var involved = Involved(operation);
         using var locked = work.Locks.Take(involved.Select(volume => volume.Uuid));
         List<Func<Task>> last = [];
+        List<VolumeInfo> readOnly;
         await using (how == LiveEnding.Abandoned && involved is not [] ? await work.HoldAsync(involved) : null)
         {
             var marked = Marked(operation);
@@ -37,7 +41,9 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
             {
                 last.Add(await ChangeAsync(volume, isDecided, how));
             }
+            readOnly = involved.FindAll(volume => EndsAsParent(volume, isDecided));
         }
+        await ReduceAsync(operation, readOnly, isHostWaiting: how != LiveEnding.Abandoned && Marked(operation) is [{ Mark.Host: > 0 }, ..]);
         // These steps run after the hold is released, because a deletion would mistake it for an activation.
         foreach (var step in last)
         {
@@ -61,6 +67,26 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         work.WriteSlotAsync(layer, slot => (mark with { Kind = LiveKind.Spare, Text = "" }).On(slot with { Description = "", Legality = VolumeLegality.Illegal }));
 
     List<VolumeInfo> Marked(ulong operation) => [.. work.Volumes.Where(volume => volume.Mark is { Kind: not LiveKind.Unknown } mark && mark.Operation == operation)];
+
+    /// <summary>R51: runs while the marks remain, so that the next SPM repeats an interrupted reduction.</summary>
+    /// <remarks>
+    /// A node that has died since its request repeats it after the restart, so the first failure is returned to it. The second is only
+    /// logged, because unused space must not keep an operation open.
+    /// </remarks>
+    async Task ReduceAsync(ulong operation, List<VolumeInfo> readOnly, bool isHostWaiting)
+    {
+        Func<VolumeInfo, Task> reduce = isHostWaiting && reducing.Add(operation) ? work.ReduceReadOnlyAsync : work.TryReduceReadOnlyAsync;
+        await Task.WhenAll(readOnly.Select(reduce));
+        reducing.Remove(operation);
+    }
+
+    /// <summary>Whether an involved volume is a read-only layer once the operation is over.</summary>
+    bool EndsAsParent(VolumeInfo volume, bool isDecided)
+    {
+        bool IsRemoved(VolumeInfo layer) =>
+            (layer.Mark?.Kind, isDecided) is (LiveKind.Overlay, false) or (LiveKind.Commit, true) or (LiveKind.Spare, _);
+        return !IsRemoved(volume) && work.ChildrenOf(volume).Any(child => !IsRemoved(child) || work.ChildrenOf(child).Count > 0);
+    }
 
     async Task<bool> IsDecidedAsync(List<VolumeInfo> marked) => marked[0].Mark is { Host: > 0 } mark
         ? await decisions.HasAsync(mark.Host, mark.Operation)

@@ -52,6 +52,9 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
     /// <summary>Runs instead of <see cref="SettleAsync"/> if the guest has exited, after its marked disks have been deactivated.</summary>
     public virtual Task AbandonAsync(TaskVolumes pool) => Task.CompletedTask;
 
+    /// <summary>Runs after the SPM has concluded the operation, if the guest is still running. It may run more than once.</summary>
+    public virtual Task AfterConclusionAsync() => Task.CompletedTask;
+
     /// <summary>Returns the result of a successful task, after it has settled.</summary>
     public virtual Task<VolumeReply> ResultAsync() => host.Node().AskAsync(new GetVolumeRequest($"{task.Note.Result ?? task.Note.Disks[0]}"));
 

@@ -6,6 +6,9 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// </summary>
 sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
+    /// <summary>The new tops, with their parents as they were before the SPM reduced them. A restart of the node loses them.</summary>
+    readonly Dictionary<Guid, (Guid Parent, long FormerBytes)> headroom = [];
+
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
         var snapshot = (GuestWork.Snapshot)asked;
@@ -64,7 +67,38 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 continue;
             }
             await Host.Volumes.SetUseAsync(overlay.Parent, LayerUse.Below);
+            if (overlay.Mark!.Text != SnapshotLabel.Compaction && Host.Find(overlay.Parent) is { } parent)
+            {
+                headroom.TryAdd(overlay.Uuid, (overlay.Parent, parent.AllocatedBytes));
+            }
             await Checkpoints.GatherAsync(guest.Orders, guest.ChainWith(graph, overlay.Uuid)?.Images ?? []);
+        }
+    }
+
+    public override async Task AfterConclusionAsync()
+    {
+        foreach (var (top, (parent, formerBytes)) in headroom)
+        {
+            await PassHeadroomAsync(top, freedBytes: formerBytes - (Host.Find(parent)?.AllocatedBytes ?? formerBytes));
+        }
+    }
+
+    /// <summary>R51: gives the new top what its parent has returned, so that the guest can write as much without an SPM.</summary>
+    async Task PassHeadroomAsync(Guid top, long freedBytes)
+    {
+        if (freedBytes <= 0 || Host.Find(top) is not { } active)
+        {
+            return;
+        }
+        try
+        {
+            var bytes = Math.Min(freedBytes, GrowthPolicy.LargestHeadroomBytes((await Host.Volumes.SpaceAsync()).SpareBytes));
+            await Host.Volumes.ExtendAsync(top, Math.Min(GrowthPolicy.Default.InitialBytes + bytes, active.MaximumBytes));
+        }
+        catch (Exception failed) when (failed is Refusal or IOException)
+        {
+            // The snapshot is complete, and the volume grows on demand.
+            DiagnosticLog.Tasks.Debug($"volume {top} did not get the headroom of its parent: {failed.Message}");
         }
     }
 

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>R43: follows the read-only volumes that the SPM has moved off a LUN.</summary>
+/// <summary>R43: follows the read-only volumes that the SPM has moved off a LUN, or reduced (R51).</summary>
 sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVolumes active, TimeProvider clock)
 {
     /// <returns>Why this host may still use former extents of a volume; null when it does not.</returns>
@@ -48,11 +48,21 @@ sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVo
     public async Task FollowAsync(ActiveVolume there, VolumeGroup group)
     {
         var live = there.Export.Table;
-        if (!IsDraining(group) || live.Seqno >= group.Seqno || group.Find($"{there.Volume}") is not { } lv)
+        if (live.Seqno >= group.Seqno || group.Find($"{there.Volume}") is not { } lv)
+        {
+            return;
+        }
+        var isReduced = there.ReadOnly && lv.SizeBytes < live.AllocatedBytes;
+        if (!isReduced && !IsDraining(group))
         {
             return;
         }
         var now = domain.Devices.Table(group, lv);
+        // R51: a table that was loaded just before the reduction's commit still has the freed extents.
+        if (isReduced && now.IsPrefixOf(live) && await there.Export.RelocateAsync(now))
+        {
+            return;
+        }
         if (!live.IsPrefixOf(now) && (now.AllocatedBytes < live.AllocatedBytes
             || !await there.Export.RelocateAsync(new SegmentTable(now.Locate(0, live.AllocatedBytes), now.Epoch, now.Seqno))))
         {

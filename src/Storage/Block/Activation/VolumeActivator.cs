@@ -26,6 +26,7 @@ sealed class VolumeActivator
         deactivator = new VolumeDeactivator(domain, membership, maps, active, Restorer, clock, log);
         leases = new ExclusiveLeases(domain, membership, active, deactivator, clock, log);
         Relocation = new RelocationFollower(domain, maps, active, clock);
+        Shortening = new TableShortening(active);
         Modes = new AccessModes(domain, membership, maps, active, leases, Relocation, clock);
         Shutdown = new VolumeShutdown(domain, membership, maps, active, deactivator, log);
     }
@@ -35,6 +36,8 @@ sealed class VolumeActivator
     public VolumeRestorer Restorer { get; }
 
     public RelocationFollower Relocation { get; }
+
+    public TableShortening Shortening { get; }
 
     public AccessModes Modes { get; }
 

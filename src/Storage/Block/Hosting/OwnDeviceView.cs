@@ -7,6 +7,10 @@ sealed class OwnDeviceView(PoolDomain domain, Membership membership, VolumeActiv
 {
     public async Task<DeviceViewReply> ReportAsync(DeviceViewRequest request)
     {
+        if (request.Shorten is { } limit)
+        {
+            return Reply([], stale: null) with { IsShortened = await activator.Shortening.ShortenAsync(limit) };
+        }
         var others = domain.Lun.Others;
         await domain.Lun.RefreshSizeAsync();
         var stale = await activator.Relocation.FollowAsync();
@@ -18,6 +22,11 @@ sealed class OwnDeviceView(PoolDomain domain, Membership membership, VolumeActiv
             devices.Add(new SeenDevice($"{candidate}", found?.SizeBytes ?? 0, found is null ? problem : ""));
             found?.Dispose();
         }
+        return Reply(devices, stale);
+    }
+
+    DeviceViewReply Reply(IReadOnlyList<SeenDevice> devices, string? stale)
+    {
         var generation = membership.IsValid ? membership.Generation : 0;
         return new DeviceViewReply($"{domain.Uuid}", membership.Identity.HostId, generation, devices, stale);
     }

@@ -43,7 +43,7 @@ sealed class VolumeGroupHost(
 
     public PoolCounters Counters => counters;
 
-    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains)
+    public ILiveVolumes Layers => new VolumeGroupLayers(domain, activator, Chains, ExtendHereAsync)
     {
         Claims = Claims, GuestVolumes = new LunGuestVolumes(domain, membership, maps, clock),
     };

@@ -8,7 +8,8 @@ using OvirtSpm.VolumeOps.Live;
 namespace OvirtSpm.Storage.Block.Hosting;
 
 /// <summary>Gives live operations and attachments access to the logical volumes of this host's guests.</summary>
-sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, ChainActivator chains) : ILiveVolumes
+sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, ChainActivator chains, Func<string, long, Task> extend)
+    : ILiveVolumes
 {
     public bool IsRestored => activator.Restorer.HasRestored;
 
@@ -59,6 +60,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
             chains.ActivateAsync($"{volume}", readOnly || incoming, incoming: incoming, route: route));
 
     public Task<ActivateVolumeReply> StandByAsync(string reference) => chains.ActivateAsync(reference, readOnly: true, incoming: true);
+
+    public Task ExtendAsync(Guid volume, long bytes) => extend($"{volume}", bytes);
 
     public Task SetUseAsync(Guid volume, LayerUse use) => chains.SetAccessAsync(volume, use);
 

@@ -15,6 +15,9 @@ sealed class BlockStoragePool : LeadingPool
 {
     static readonly TimeSpan WarningsLast = TimeSpan.FromSeconds(3);
 
+    /// <summary>The steps of all live operations wait for a reduction, so a host that hangs must not delay it for long.</summary>
+    static readonly TimeSpan ShorteningLimit = TimeSpan.FromSeconds(10);
+
     readonly SpmTerm term;
     readonly ActivationMaps maps;
     readonly Membership membership;
@@ -39,7 +42,9 @@ sealed class BlockStoragePool : LeadingPool
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
         removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync,
             (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
-        work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal);
+        var views = new HostViews(term.Domain, membership, maps, askForView);
+        var layers = new LayerReduction(term, maps, imager.Content, (host, limit) => ShortenAsync(views, host, limit), log);
+        work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal, layers);
         disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(
             term, maps, () => membership.Generation, imager, removal, work, GrowthPolicy.Default, choice, clock, membership.Identity.Name);
@@ -64,7 +69,6 @@ sealed class BlockStoragePool : LeadingPool
         var hosts = new HostRemoval(membership, term.Fence, voided.HasOthersAsync) { ClearEntries = voided.ClearAsync };
         var scratch = new ScratchExtents(term, maps, () => membership.Generation, removal, choice, clock, membership.Identity.Name);
         var trim = new FreeSpaceTrim(term, scratch, imager);
-        var views = new HostViews(term.Domain, membership, maps, askForView);
         var retirement = new DeviceRetirement(term, views, new VolumeRelocation(term, maps, work, scratch), work.Locks);
         removal.Freed = new FreedSpaceDiscard(term, trim, isOffline: membership.Identity.Url.Length == 0, clock, log).AfterAsync;
         var handlers = LunReader
@@ -136,6 +140,16 @@ sealed class BlockStoragePool : LeadingPool
         Requests.AskAsync(
         request.Request, OperationKind.Remove, id => Claims.RunAsync(() => disks.DeleteAsync(request, id, progress)),
         volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
+
+    async Task ShortenAsync(HostViews views, int host, VolumeLimit limit)
+    {
+        var shortening = views.ShortenAsync(host, limit);
+        if (await Task.WhenAny(shortening, Task.Delay(ShorteningLimit, clock)) != shortening)
+        {
+            throw Refusal.Unavailable($"volume {limit.Volume} was not reduced: it is active on host id {host}, which does not respond.");
+        }
+        await shortening;
+    }
 
     async Task<T> ChangeDevicesAsync<T>(Func<Task<T>> change)
     {

@@ -119,6 +119,10 @@ sealed class VolumeCreation(
         }
         using var promised = wanted.IsCompaction ? null : term.Space.Promise(
             wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
+        if (origin is ImageOrigin.On { IsKept: false, Parent: { Slot.Role: VolumeRole.Leaf } held } && work.ChildrenOf(held).Count == 0)
+        {
+            await work.TryReduceReadOnlyAsync(held);
+        }
         var slot = await term.Volumes.ReserveSlotAsync(maps);
         var operation = term.Journal.Begin(OperationKind.Create, id, wanted.Uuid, 0, wanted.CapacityBytes);
         try

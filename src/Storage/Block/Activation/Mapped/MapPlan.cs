@@ -33,7 +33,9 @@ internal abstract record MapPlan
             return new Reload();
         }
         var isOpen = present.OpenCount > 0;
-        if (isOpen && !MapTable.IsPrefix(present.Live, wanted))
+        // R51: a read-only map may have missed the reduction of its volume.
+        var isReduced = present.ReadOnly && MapTable.IsPrefix(wanted, present.Live);
+        if (isOpen && !isReduced && !MapTable.IsPrefix(present.Live, wanted))
         {
             // R12: replacing the table of an open map would redirect its user's I/O to other extents.
             return new Refuse("it is open and mapped to extents that differ from the metadata: stop the program that uses it, "

@@ -45,6 +45,20 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         return await AskAsync(holders, new(), what);
     }
 
+    /// <summary>R51: asks a host to stop mapping a read-only volume beyond an offset.</summary>
+    /// <exception cref="Refusal">The host has not confirmed it.</exception>
+    public async Task ShortenAsync(int host, VolumeLimit limit)
+    {
+        var what = $"volume {limit.Volume} was not reduced";
+        var view = await AskAsync(host, generation: 0, new DeviceViewRequest { Shorten = limit }, what);
+        if (view.Reply.IsShortened != true)
+        {
+            throw Refusal.Conflict(view.Reply.IsShortened is null
+                ? $"{what}: it is active on {view.Host}, which runs an earlier release. Upgrade that host, or stop the guest."
+                : $"{what}: its use on {view.Host} has changed in the meantime. Try again.");
+        }
+    }
+
     bool IsFenced(HostHolder holder) =>
         holder.IsReadable && FencedBoot.Covers(domain.Latest.Tags, membership.RecordOf(holder.HostId, holder.Lease!.OwnerGeneration));
 

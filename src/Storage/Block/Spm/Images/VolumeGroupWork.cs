@@ -3,7 +3,9 @@ using OvirtSpm.Storage.Block.Activation;
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>Image operations on LVs. Activation map entries hold the volumes; commits and slot writes change them.</summary>
-sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal) : ImageWork(term.Journal, term.Fence)
+sealed class VolumeGroupWork(
+    SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal,
+    LayerReduction layers) : ImageWork(term.Journal, term.Fence)
 {
     public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
 
@@ -108,6 +110,12 @@ sealed class VolumeGroupWork(SpmTerm term, ActivationMaps maps, Func<ulong> gene
         await CommitAsync("reduce", volume.Name, draft => draft.Reduce(volume.Name, bytes / ExtentBytes));
         await removal.Freed(before);
     }
+
+    public override bool AllocatesAhead => true;
+
+    public override Task ReduceReadOnlyAsync(VolumeInfo volume) => layers.ReduceAsync(this, volume);
+
+    public override Task TryReduceReadOnlyAsync(VolumeInfo volume) => layers.TryReduceAsync(this, volume);
 
     /// <summary>Sets the parent in the slot first, because the slot takes precedence over the tag.</summary>
     public override async Task<VolumeInfo> SetParentAsync(VolumeInfo volume, Guid parent)

@@ -102,7 +102,7 @@ internal sealed class TailStack
         var stack = new TailStack(mapper, volume, own.Number, chain, shaped, allocatedBytes, size, reserveBytes) { IsReadOnly = guest.ReadOnly };
         stack._nominalBytes = nominalBytes;
         stack._readableBytes = guest.Live[0].Type == "delay" ? guest.Live[0].LengthSectors * TailTable.SectorBytes : 0;
-        if (guest.HasInactive)
+        if (!stack.TryShorten(allocatedBytes) && guest.HasInactive)
         {
             // The node was killed between load and resume. Replace the inactive table, which keeps obsolete maps open.
             mapper.Load(guest.Uuid, guest.Live, guest.ReadOnly);
@@ -173,6 +173,18 @@ internal sealed class TailStack
             Open(allocatedBytes >= _sizeBytes ? _sizeBytes
                 : Math.Max(_chain.EndBytes, TailTable.WritableBytes(allocatedBytes, ReserveBytes, _nominalBytes?.Invoke())));
         }
+    }
+
+    /// <summary>R51: ends a read-only guest's map where the volume's own map is about to end. Returns false if it changed nothing.</summary>
+    public bool TryShorten(long allocatedBytes)
+    {
+        if (!IsReadOnly || !IsDropped || Math.Max(_allocatedBytes, _chain.EndBytes) <= allocatedBytes)
+        {
+            return false;
+        }
+        (_allocatedBytes, _chain) = (allocatedBytes, _chain with { EndBytes = Math.Min(_chain.EndBytes, allocatedBytes) });
+        Reshape();
+        return true;
     }
 
     private void Open(long end)

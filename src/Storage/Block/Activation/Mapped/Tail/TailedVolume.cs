@@ -92,7 +92,13 @@ internal sealed partial class TailedVolume : IMappedVolume
         return new GrowOutcome.Grown(_stack.EndBytes);
     }
 
-    public Task<bool> RelocateAsync(SegmentTable next) => _volume.RelocateAsync(next);
+    public async Task<bool> RelocateAsync(SegmentTable next)
+    {
+        // The maps above the volume's own may refer only to space that it covers, so they are shortened first (R51).
+        var fits = next.AllocatedBytes >= _volume.AllocatedBytes;
+        await BetweenReshapesAsync(() => fits |= _stack.TryShorten(next.AllocatedBytes) || _stack.IsReadOnly);
+        return fits && await _volume.RelocateAsync(next);
+    }
 
     public async Task SetAccessAsync(bool readOnly, long maximumBytes)
     {
