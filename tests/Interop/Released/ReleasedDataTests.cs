@@ -72,6 +72,8 @@ public abstract class ReleasedDataTests(string release) : IDisposable
         GC.SuppressFinalize(this);
     }
 
+    protected string Fixture(string name) => Path.Combine(fixtures, name);
+
     protected async Task<string> SharedAsync(string kind) =>
         kind == "lun" ? await ConvertAsync("lun") : Path.Combine(await UnpackAsync("file"), "share");
 
