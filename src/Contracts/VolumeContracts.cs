@@ -44,6 +44,9 @@ public sealed record VolumeReply(
     /// <summary>Set for a snapshot that no volume is based on, which would otherwise look like a disk.</summary>
     public bool? Snapshot { get; init; }
 
+    /// <summary>Set for a snapshot that contains part of an interrupted merge, and so is valid only below its disk.</summary>
+    public bool? HalfMerged { get; init; }
+
     /// <summary>
     /// Set for oVirt's volumes that are not data disks: <c>ovf-store</c>, <c>iso</c>, <c>saved-memory</c>, <c>backup-scratch</c> or
     /// <c>hosted-engine</c>.

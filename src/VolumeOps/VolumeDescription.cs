@@ -27,6 +27,7 @@ static class VolumeDescription
         Protected = volume.Slot.IsProtected() ? true : null,
         Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
         Snapshot = !hasChildren && volume.Slot?.IsSnapshot() == true ? true : null,
+        HalfMerged = volume.Tags.PartOf is not null ? true : null,
         Guest = volume.Slot.Guest(),
     };
 

@@ -62,8 +62,9 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
         return [.. disks.Select(disk => new DiskInfoReply(
             disk.Name, disk.Top.Volume, disk.Top.Image, disk.Top is { Role: "template", State: "ready" } ? "template" : disk.Top.State,
             [.. guests[disk.Top.Volume].Distinct()], disk.Hosts, disk.Top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
-            [.. disk.Snapshots.Select(one =>
-                new DiskSnapshotReply(DiskSummary.SnapshotName(one), one.Volume, one.State, one.VirtualSizeBytes, one.AllocatedBytes))],
+            [.. disk.Snapshots.Select(one => new DiskSnapshotReply(
+                DiskSummary.SnapshotName(one), one.Volume, one is { HalfMerged: true, State: "ready" } ? "half merged" : one.State,
+                one.VirtualSizeBytes, one.AllocatedBytes))],
             disk.Top.Format, disk.Top.Protected == true) { Content = disk.Top.Content })];
     }
 }
