@@ -26,7 +26,7 @@ static class ShareCheck
             foreach (var volume in volumes.All)
             {
                 var file = volumes.File(volume.Uuid)!;
-                var fault = await HeaderFaultAsync(storage, file, volume) ?? await ForeignOverlay.FaultAsync(storage, file);
+                var fault = await CheckImageAsync(storage, file);
                 var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
                 findings.Add(new(problems.Count == 0, "volume", problems.Count == 0 ? volume.Name : $"{volume.Name}: {string.Join("; ", problems)}"));
             }
@@ -48,6 +48,19 @@ static class ShareCheck
         await ControlAreaCheck.HostIdsAsync(domain.Ids, domain.Lockspace, findings);
         await ControlAreaCheck.SpmLeaseAsync(domain.Leases, ((IControlArea)domain).SpmLeaseOffset, domain.Geometry, findings);
         await ControlAreaCheck.RecordsAsync(domain, findings);
+    }
+
+    /// <returns>Why this program or QEMU would refuse the image; null if it is sound, or if its file or metadata is missing.</returns>
+    public static async Task<string?> CheckImageAsync(FileStorage storage, FileVolume file)
+    {
+        var fault = await HeaderFaultAsync(storage, file, file.Info) ?? await ForeignOverlay.FaultAsync(storage, file);
+        if (fault is not null || file.Info.Slot?.Format != VolumeFormat.Cow || file.Info.Has(VolumeProblemKind.NoFile))
+        {
+            return fault;
+        }
+        using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
+        var image = new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0));
+        return await VolumeHeader.QemuRefusalAsync(image, file.Info);
     }
 
     /// <returns>Why the image must not be opened; null if it is sound, or if its file or metadata is missing.</returns>

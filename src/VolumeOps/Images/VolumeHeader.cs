@@ -48,6 +48,31 @@ static class VolumeHeader
         }
     }
 
+    /// <summary>Finds what QEMU refuses in an image that is safe to open. Only the checks report it, so that it can be copied.</summary>
+    public static async ValueTask<string?> QemuRefusalAsync(IImageArea image, VolumeInfo volume)
+    {
+        if (volume.Slot?.Format != VolumeFormat.Cow)
+        {
+            return null;
+        }
+        try
+        {
+            var opened = await Qcow2Image.OpenAsync(image);
+            opened.CheckLayout();
+            if (opened.Header.Encryption != Qcow2Encryption.None && opened.Extensions.LuksHeader is null)
+            {
+                return "its header claims an encryption that QEMU cannot open. Restore it from a backup";
+            }
+            return !opened.Header.IsCorrupt ? null
+                : "QEMU has marked its image as corrupt, and opens it only for reading. Restore the disk from a backup, or copy what "
+                    + $"is readable with 'spm volume create --from {volume.Name}'";
+        }
+        catch (Qcow2Refused refused)
+        {
+            return $"its header is damaged: {refused.Message}. Restore it from a backup";
+        }
+    }
+
     /// <summary>Detects a truncated image. QEMU would not: it silently reads zeros beyond the end of a volume.</summary>
     /// <returns>Null unless the image ends beyond its volume. For one that is being written, the size may merely be outdated.</returns>
     public static async ValueTask<string?> TruncationAsync(IImageArea image, VolumeSlot? slot)

@@ -53,7 +53,7 @@ static class DomainCheck
             var view = await DomainView.ReadAsync(domain, domain.Group);
             foreach (var volume in view.Volumes)
             {
-                var problems = volume.Problems.Select(problem => problem.Text).Concat(await view.HeaderFaultAsync(volume) is { } fault ? [fault] : []).ToList();
+                var problems = volume.Problems.Select(problem => problem.Text).Concat(await view.CheckImageAsync(volume) is { } fault ? [fault] : []).ToList();
                 findings.Add(problems.Count == 0
                     ? new(true, "volume", $"{volume.Name} in slot {volume.Tags.Slot}")
                     : new(false, "volume", $"{volume.Name}: {string.Join("; ", problems)}"));

@@ -78,6 +78,17 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
             ? await VolumeHeader.FaultAsync(Domain.Devices.Table(Group, lv), volume) ?? await TruncationAsync(volume)
             : null;
 
+    /// <summary>For the checks: like <see cref="HeaderFaultAsync"/>, and also why QEMU would refuse the image.</summary>
+    public async ValueTask<string?> CheckImageAsync(VolumeInfo volume)
+    {
+        var fault = await HeaderFaultAsync(volume);
+        if (fault is null && volume.Tags.IsUsable && ImageOf(volume) is { SizeBytes: > 0 } image)
+        {
+            return await VolumeHeader.QemuRefusalAsync(image, volume);
+        }
+        return fault;
+    }
+
     /// <summary>
     /// Detects a truncated image. The volume may have been extended since this view was read, so its size is confirmed on the LUN.
     /// </summary>

@@ -40,7 +40,7 @@ sealed class LunReader(ILun lun) : IStoragePool
     {
         var devices = view.Domain.Devices;
         devices.Require(view.Group, layer.Name);
-        if (await view.HeaderFaultAsync(layer) is { } fault)
+        if (await view.CheckImageAsync(layer) is { } fault)
         {
             return fault;
         }
