@@ -71,6 +71,18 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
         }
     }
 
+    /// <summary>Where the next block goes, and how many records a checkpoint would carry.</summary>
+    public (JournalPosition Position, int Records) Progress
+    {
+        get
+        {
+            lock (gate)
+            {
+                return (writer.Position, writer.State.ToRecords().Length);
+            }
+        }
+    }
+
     /// <summary>R24: looks up the recorded state of a request.</summary>
     public (JournalRecord.Answered? Answer, bool IsForgotten, bool IsOpen) Find(RequestId request)
     {

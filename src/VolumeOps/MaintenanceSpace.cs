@@ -6,7 +6,7 @@ namespace OvirtSpm.VolumeOps;
 static class MaintenanceSpace
 {
     /// <summary>An estimate this small is always accepted: it is only qcow2 tables, and must not block a merge that frees space.</summary>
-    const long ToleranceBytes = 2 << 20;
+    public const long ToleranceBytes = 2 << 20;
 
     /// <summary>The space of another domain, as its node reports it.</summary>
     public static PoolSpace Of(DomainReply domain) => new(

@@ -35,8 +35,6 @@ public sealed class FullShareTests : IDisposable
 
             File.WriteAllBytes(Path.Combine(mounted, "fill"), new byte[(await spm.Domain.Share.SpaceAsync()).FreeBytes]);
             Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.CreateAsync(parent: "disk"))).Code);
-            Assert.Equal(RefusalCode.NoSpace,
-                (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new VolumeChange.Rename("other") { Volume = "disk" }))).Code);
             Assert.Null(spm.Term.Fence.ClosedBecause);
 
             File.Delete(Path.Combine(mounted, "fill"));
@@ -66,6 +64,70 @@ public sealed class FullShareTests : IDisposable
             File.Delete(outside);
             await spm.StopAsync();
         }
+    }
+
+    [Theory, InlineData("tmpfs"), InlineData("ext4")]
+    public async Task F4_deletions_and_takeovers_work_although_another_program_takes_every_free_block(string fileSystem)
+    {
+        if (fileSystem == "ext4")
+        {
+            // The new file system covers the tmpfs that holds its image.
+            Tool.Run("mkfs.ext4", "-q", "-m0", "-b4096", $"{mounted}/image", "60M");
+            Tool.Run("mount", "-o", "loop", $"{mounted}/image", mounted);
+        }
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        foreach (var disk in (string[])["a", "b", "c"])
+        {
+            await spm.CreateAsync(alias: disk);
+            await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = disk });
+        }
+
+        foreach (var (epoch, disk) in new[] { (2ul, "a"), (3ul, "b") })
+        {
+            await spm.StopAsync();
+            spm.Domain.Dispose();
+            spm = await share.LeadAsync(epoch, inner => new SteppedShare(inner, (_, _, step) => FillAndRunAsync(step)));
+            // Other changes use the reserve too, but never all of it.
+            while (await Record.ExceptionAsync(() => spm.AskAsync(new VolumeChange.Rename("c") { Volume = "c" })) is null)
+            {
+                Assert.Null(spm.Term.Fence.ClosedBecause);
+            }
+            await spm.AskAsync(new DeleteVolumeRequest(disk) { WithSnapshots = true });
+        }
+
+        Assert.Equal(["c", "c@monday"], (await share.ListAsync()).Select(volume => volume.Alias).Order());
+        await spm.StopAsync();
+    }
+
+    [Fact]
+    public async Task F4_a_snapshot_whose_merge_only_overwrites_is_deleted_in_a_full_file_system()
+    {
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        var disk = await spm.CreateAsync(alias: "disk");
+        Qemu.Write(share.FileOf(disk.Volume), 1, "0", "4M");
+        var top = await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "disk" });
+        Qemu.Write(share.FileOf(top.Volume), 2, "0", "4M");
+
+        await FillAndRunAsync(() => spm.AskAsync(new VolumeChange.DeleteSnapshot("monday") { Volume = "disk" }));
+
+        Qemu.Reads(share.FileOf(Assert.Single(await share.ListAsync()).Volume), 2, "0", "4M");
+        await spm.StopAsync();
+    }
+
+    async Task FillAndRunAsync(Func<Task> step)
+    {
+        using (var filler = File.OpenHandle($"{mounted}/filler", FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite))
+        {
+            foreach (var bytes in (int[])[1 << 20, 4096])
+            {
+                while (Libc.fallocate((int)filler.DangerousGetHandle(), 0, RandomAccess.GetLength(filler), bytes) == 0)
+                {
+                }
+            }
+        }
+        await step();
     }
 
     [Fact]
@@ -99,7 +161,9 @@ public sealed class FullShareTests : IDisposable
 
     public void Dispose()
     {
-        Tool.Try("umount", "-l", mounted);
+        while (Tool.Try("umount", "-l", mounted).Item1 == 0)
+        {
+        }
         Directory.Delete(mounted);
     }
 }

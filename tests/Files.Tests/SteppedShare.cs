@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Files;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Storage.Files;
 using OvirtSpm.VolumeOps.Devices;
 
@@ -28,6 +29,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
     public Task<byte[]?> ReadAsync(string path) => Look(() => inner.ReadAsync(path));
 
     public Task<ShareSpace> SpaceAsync() => inner.SpaceAsync();
+
+    public Task<bool> AllocateAsync(string path, IReadOnlyList<Region> ranges) => inner.AllocateAsync(path, ranges);
 
     public Task RestoreAccessAsync(string path) => inner.RestoreAccessAsync(path);
 

@@ -12,7 +12,8 @@ namespace OvirtSpm.Storage.Files;
 /// dom_md/spm.conf             see <see cref="PoolSettings"/>
 /// dom_md/spm.d/EPOCH/         the staging directory of that epoch's SPM (F1)
 /// dom_md/spm.d/use/           which host uses which volume; see <see cref="VolumeUses"/>
-/// dom_md/spm.d/reserve        see <see cref="SpaceReserve"/>
+/// dom_md/spm.d/use/spare/     see <see cref="SpaceReserve"/>; it is below use/, so that version 1.1.0 releases it with the domain
+/// dom_md/spm.d/reserve        the reserve of version 1.1.0
 /// images/IMAGE/VOLUME         the disk, with its metadata in VOLUME.meta and its lease in VOLUME.lease
 /// </code>
 /// </remarks>
@@ -22,7 +23,7 @@ static class DomainFiles
         Folder = "dom_md", Metadata = Folder + "/metadata", Ids = Folder + "/ids", Leases = Folder + "/leases", ExternalLeases = Folder + "/xleases",
         Inbox = Folder + "/inbox", Outbox = Folder + "/outbox", Spm = Folder + "/spm", Settings = Folder + "/" + PoolSettings.FileName,
         StagingRoot = Folder + "/spm.d", Uses = StagingRoot + "/use", Reserve = StagingRoot + "/reserve",
-        Images = FileCatalogue.Images;
+        Spares = Uses + "/spare", Images = FileCatalogue.Images;
 
     /// <summary>The sanlock files and their required sizes.</summary>
     public static IReadOnlyList<(string File, long Bytes)> OfLeases(LeaseGeometry geometry) =>

@@ -103,7 +103,6 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what, wanted.Parent);
         await rules.RefuseFullAsync(
             preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
-        await SpaceReserve.AdjustAsync(term.Share);
         var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);
         var (outcome, draft) = (OperationOutcome.Undone, term.Draft());
         try

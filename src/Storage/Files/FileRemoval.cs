@@ -22,7 +22,6 @@ sealed class FileRemoval(FileTerm term, FileWork work)
             throw Refusal.Conflict(
                 $"cannot delete volume {volume.Name}: {string.Join("; ", volume.Problems.Select(problem => problem.Text))}.");
         }
-        await SpaceReserve.AdjustAsync(term.Share);
         await using var hold = await work.HoldAsync([volume]);
         var operation = await term.BeginAsync(wipe ? OperationKind.RemoveWiped : OperationKind.Remove, id, volume.Uuid);
         OperationOutcome? outcome = OperationOutcome.Undone;
@@ -140,7 +139,7 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         }
         else
         {
-            await term.Share.CreateFolderAsync(draft);
+            await term.Reserve.CreateFolderAsync(draft);
             // Leave a directory with a volume's name alone: ovirt-spm did not create it.
             var names = suffixes.Select(suffix => file.Info.Name + suffix).Where(name => entries.Any(entry => entry.Name == name && entry.Kind != EntryKind.Folder)).ToList();
             foreach (var name in names)

@@ -22,6 +22,7 @@ sealed class FileTerm : ITerm
 
     readonly TimeProvider clock;
     readonly PoolCounters counters;
+    readonly ReserveUpkeep upkeep;
     readonly Action<PoolSpace>? onSpace;
     readonly SemaphoreSlim writing = new(1), folders = new(1);
     readonly TaskCompletionSource closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -35,6 +36,8 @@ sealed class FileTerm : ITerm
         (Domain, Fence, Journal, Settings, this.clock, this.counters, this.onSpace) =
             (domain, fence, journal, settings, clock, counters, onSpace);
         SpaceRules = new FileSpaceRules(this);
+        Reserve = new SpaceReserve(domain.Share);
+        upkeep = new ReserveUpkeep(domain, journal, Reserve);
     }
 
     public FileDomain Domain { get; }
@@ -53,6 +56,8 @@ sealed class FileTerm : ITerm
     public ShareSpace Space { get; private set; }
 
     public FileSpaceRules SpaceRules { get; }
+
+    public SpaceReserve Reserve { get; }
 
     public uint? Seqno => null;
 
@@ -114,6 +119,7 @@ sealed class FileTerm : ITerm
             };
             await term.OpenStagingAsync(former);
             term.Space = await domain.Share.SpaceAsync();
+            await term.upkeep.RunAsync(term.Space, term.Draft);
             term.Volumes = await domain.Storage.VolumesAsync();
             return new TermStart.Begun(term);
         }
@@ -133,6 +139,7 @@ sealed class FileTerm : ITerm
             {
                 await WriteJournalAsync();
                 Space = await Share.SpaceAsync();
+                await upkeep.RunAsync(Space, Draft);
                 var space = FileSpaceRules.Of(Space, Settings.Space, FileSpaceRules.Promised(Volumes.All));
                 onSpace?.Invoke(space with { IsChanging = Journal.Open.Any() });
                 // R25: reread the lease, in case an operator has reset it.
@@ -288,19 +295,19 @@ sealed class FileTerm : ITerm
     }
 
     /// <summary>Replaces <see cref="DomainFiles.Settings"/>.</summary>
-    public async Task SetAsync(PoolSettings settings)
+    public async Task SetAsync(PoolSettings settings, bool isTakeover = false)
     {
-        await ReplaceAsync(DomainFiles.Settings, settings.ToBytes(), "the settings were not changed");
+        await ReplaceAsync(DomainFiles.Settings, settings.ToBytes(), "the settings were not changed", isEssential: isTakeover);
         Settings = settings;
     }
 
     /// <summary>Replaces a file atomically.</summary>
-    public async Task ReplaceAsync(string path, byte[] text, string what)
+    public async Task ReplaceAsync(string path, byte[] text, string what, bool isEssential = false)
     {
         var draft = Draft();
         try
         {
-            await Share.WriteAsync(draft, text);
+            await Reserve.WriteAsync(draft, text, isEssential);
             await MoveAsync(draft, path, what);
         }
         catch (Refusal)
@@ -336,10 +343,9 @@ sealed class FileTerm : ITerm
             throw Refusal.NotLeader("the lease was lost before the pool was taken over");
         }
         await Share.CreateFolderAsync(DomainFiles.StagingRoot);
-        await SpaceReserve.AdjustAsync(Share);
-        await Share.CreateFolderAsync(DomainFiles.Uses);
-        await Share.CreateFolderAsync(Staging);
-        await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } });
+        await Reserve.CreateFolderAsync(DomainFiles.Uses);
+        await Reserve.CreateFolderAsync(Staging);
+        await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } }, isTakeover: true);
         foreach (var epoch in former)
         {
             foreach (var wiped in (await Share.ListAsync(DomainFiles.Staging(epoch)) ?? [])

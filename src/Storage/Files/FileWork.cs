@@ -171,13 +171,22 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     /// <summary>Only checks the free space, because the file grows as it is written.</summary>
     public override async Task ExtendAsync(VolumeInfo volume, long bytes)
     {
-        var free = (await term.Share.SpaceAsync()).FreeBytes;
+        var (free, growth) = ((await term.Share.SpaceAsync()).FreeBytes, bytes - await LengthAsync(volume));
+        if (growth <= MaintenanceSpace.ToleranceBytes)
+        {
+            // F4: a merge that only overwrites clusters frees space, so it must work when there is none.
+            if (free < growth)
+            {
+                await term.Reserve.ReleaseAsync();
+            }
+            return;
+        }
         if (bytes - volume.AllocatedBytes > free)
         {
             throw Refusal.NoSpace($"volume {volume.Name} needs {SizeText.Format(bytes - volume.AllocatedBytes)} more, "
                 + $"but the file system has {SizeText.Format(free)} free. Delete volumes, or enlarge it.");
         }
-        MaintenanceSpace.Require(await SpaceAsync(), bytes - await LengthAsync(volume), $"volume {volume.Name} was not extended");
+        MaintenanceSpace.Require(await SpaceAsync(), growth, $"volume {volume.Name} was not extended");
     }
 
     public override async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(await term.Share.SpaceAsync(), Rules, promisedBytes: 0);

@@ -26,13 +26,17 @@ interface IShare : IDisposable
     /// <returns>At most <see cref="LongestText"/> bytes; null if the file does not exist.</returns>
     Task<byte[]?> ReadAsync(string path);
 
-    /// <summary>Creates or overwrites a file. This is not atomic, so the file must have no concurrent readers.</summary>
+    /// <summary>Creates a file, or overwrites it in its blocks. This is not atomic, so the file must have no concurrent readers.</summary>
     Task WriteAsync(string path, ReadOnlyMemory<byte> bytes);
 
     /// <summary>Creates a file that reads as zeros.</summary>
     /// <param name="isWhole">Preallocate all of its space.</param>
     /// <exception cref="Refusal">The space cannot be allocated.</exception>
     Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false);
+
+    /// <summary>Allocates ranges of a sparse file without changing its contents. Does nothing if the file system cannot.</summary>
+    /// <returns>False if there is not enough space.</returns>
+    Task<bool> AllocateAsync(string path, IReadOnlyList<Region> ranges);
 
     /// <summary>
     /// Adds write permission for owner and group, or removes all write permission. Does nothing if the file system does not allow it.

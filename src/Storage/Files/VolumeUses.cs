@@ -68,7 +68,9 @@ sealed class VolumeUses(IShare share)
     /// <returns>The other hosts' entries for the volume.</returns>
     public async Task<IReadOnlyList<VolumeUser>> PutAsync(VolumeUser user)
     {
-        await share.WriteAsync(PathOf(user), ReadOnlyMemory<byte>.Empty);
+        await (user.Use == VolumeUse.Work
+            ? new SpaceReserve(share).WriteAsync(PathOf(user), ReadOnlyMemory<byte>.Empty, isEssential: true)
+            : share.WriteAsync(PathOf(user), ReadOnlyMemory<byte>.Empty));
         var users = (await AllAsync()).Where(other => other.Volume == user.Volume && other != user).ToList();
         foreach (var former in users.Where(other => other.HostId == user.HostId))
         {

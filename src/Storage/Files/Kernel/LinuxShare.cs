@@ -68,8 +68,9 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => ChangeAsync(path, $"{At(path)} cannot be written", () =>
     {
-        using var file = System.IO.File.OpenHandle(At(path), FileMode.Create, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        using var file = System.IO.File.OpenHandle(At(path), FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.Write(file, bytes.Span, 0);
+        RandomAccess.SetLength(file, bytes.Length);
         SetModeAndOwner(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
@@ -92,6 +93,13 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         SetModeAndOwner(path, FileMode660);
         RandomAccess.FlushToDisk(file);
         return true;
+    });
+
+    public Task<bool> AllocateAsync(string path, IReadOnlyList<Region> ranges) => threads.RunAsync(() =>
+    {
+        using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_RDWR | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
+        return ranges.All(range => Libc.fallocate((int)file.DangerousGetHandle(), 0, range.OffsetBytes, range.SizeBytes) == 0)
+            || Marshal.GetLastPInvokeError() is Errno.EOPNOTSUPP;
     });
 
     public Task ResizeAsync(string path, long sizeBytes) => ChangeAsync(path, $"{At(path)} cannot be resized", () =>
