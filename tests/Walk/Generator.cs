@@ -3,9 +3,9 @@ namespace OvirtSpm.Walk;
 /// <summary>Swarm testing: a seed enables only some operations and failures, so that each pair of them meets often.</summary>
 sealed class Generator
 {
-    const string Discards = "discards", LongOutages = "long-outages";
+    const string Discards = "discards", LongOutages = "long-outages", IoThreads = "io-threads", Reductions = "reductions";
 
-    static readonly string[] essential = ["create", "start-guest", "stop-guest"];
+    static readonly string[] essential = ["create", "start-guest", "stop-guest", Reductions];
     static readonly string[] spmFailures = ["kill-node", "freeze-node", "fail-storage", "hang-storage", "power-off"];
 
     readonly Random random;
@@ -30,10 +30,12 @@ sealed class Generator
         }
         enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
         Layout = new Layout(selection.SpareKind ?? kind, selection.Takeover ?? takeover, selection.Messages ?? messages,
-            names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed), selection.FailsSpm);
+            names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed), selection.FailsSpm,
+            names.Contains(IoThreads), names.Contains(Reductions));
     }
 
-    public static IEnumerable<string> Names => [Discards, LongOutages, .. Operation.All.Select(operation => operation.Name)];
+    public static IEnumerable<string> Names =>
+        [Discards, LongOutages, IoThreads, Reductions, .. Operation.All.Select(operation => operation.Name)];
 
     public Layout Layout { get; }
 
@@ -43,7 +45,7 @@ sealed class Generator
         while (true)
         {
             List<Step.Part> parts = [];
-            Add(parts, pool, enabled.Where(operation => operation.Name == "start-guest" && pool.Guests is []));
+            Add(parts, pool, enabled.Where(operation => operation.Name is "start-guest" or "start-two-disks" && pool.Guests is []));
             for (var count = random.Next(2, 5) - parts.Count; count > 0; count--)
             {
                 Add(parts, pool, enabled.Where(operation => pool.Disks.Count < 2 ? operation.Name == "create" : !operation.IsFailure));
@@ -67,13 +69,18 @@ sealed class Generator
         var seed = random.Next(1_000_000);
         var choices = operations.SelectMany(operation => Enumerable.Repeat(
             operation.Targets(pool).Select(disk => new Step.Part(operation, disk, seed))
-                .Where(part => parts.All(other => !Excludes(part, other) && !Excludes(other, part))).ToList(),
+                .Where(part => parts.All(other => !Excludes(part, other) && !Excludes(other, part)))
+                .Where(part => !parts.Exists(other => ShareGuest(pool, part, other))).ToList(),
             operation.Weight)).Where(targets => targets is not []).ToList();
         if (choices is not [])
         {
             parts.Add(random.Pick(random.Pick(choices)));
         }
     }
+
+    /// <summary>A guest has one task at a time, and stopping or migrating it affects all of its disks.</summary>
+    static bool ShareGuest(Pool pool, Step.Part one, Step.Part other) =>
+        pool.Disks.Find(disk => disk.Id == one.Disk) is { } disk && disk.Siblings.Exists(sibling => sibling.Id == other.Disk);
 
     /// <summary>Whether the result would depend on the order of the two, so that the model could not predict it.</summary>
     static bool Excludes(Step.Part one, Step.Part other) =>

@@ -17,11 +17,13 @@ static class Image
         }
     }
 
-    public static void Check(string what, string path)
+    /// <returns>The offset at which the image ends.</returns>
+    public static long Check(string what, string path)
     {
         // A killed QEMU leaks clusters inside its image.
         const int OnlyLeaks = 3;
-        var (exitCode, output, errors) = Tool.Start("qemu-img", "check", "-U", "-f", "qcow2", path).Finish();
+        var (exitCode, output, errors) = Tool.Start("qemu-img", "check", "--output=json", "-U", "-f", "qcow2", path).Finish();
         Fault.Unless(exitCode is 0 or OnlyLeaks, $"qemu-img check rejects {what}: {errors} {output}");
+        return JsonNode.Parse(output).Number("image-end-offset");
     }
 }

@@ -51,12 +51,22 @@ sealed class StorageCheck
             {
                 if (volume.Format == "cow")
                 {
-                    Image.Check($"{volume}", path);
+                    var endBytes = Image.Check($"{volume}", path);
+                    if (volume != disk.Top && pool.IsBlock(disk.Domain) && pool.Layout.ReducesSnapshots)
+                    {
+                        CheckSpareExtents(volume, endBytes);
+                    }
                 }
                 expected.Verify($"{volume}", volume.Format == "cow" ? Image.Read(path, "qcow2") : File.ReadAllBytes(path));
             }
             Directory.Delete(Copies, recursive: true);
         }
+    }
+
+    static void CheckSpareExtents(Volume snapshot, long endBytes)
+    {
+        var spare = (snapshot.AllocatedBytes - endBytes) / ExtentBytes;
+        Retry.Unless(spare <= 1, $"{snapshot} has {spare} spare extents: its image ends at {endBytes} of {snapshot.AllocatedBytes}");
     }
 
     static (string, string) KeyOf(Volume volume) => (Pool.Uuid(volume.Domain), volume.Uuid);

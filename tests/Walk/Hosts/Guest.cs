@@ -1,11 +1,13 @@
 namespace OvirtSpm.Walk.Hosts;
 
 /// <summary>Writes, zeroes, discards and verifies ranges of a disk in changing sizes, and keeps the disk's model up to date.</summary>
-sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
+/// <remarks>A <see cref="Vm"/> with several disks has one of these for each.</remarks>
+sealed class Guest(Disk disk, Vm vm, VirtioSlot slot, Random random, bool discards)
 {
     static int requests;
 
     volatile Activity activity;
+    Action? breakBlock;
     ushort sequence;
 
     enum Activity { Working, Finishing, Idle }
@@ -13,6 +15,8 @@ sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
     public static int Requests => requests;
 
     public Vm Vm { get; set; } = vm;
+
+    public VirtioSlot Slot => slot;
 
     /// <summary>While set, the guest outlives its QEMU process.</summary>
     public bool IsMigrating { get; set; }
@@ -26,12 +30,22 @@ sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
     /// <summary>The guest becomes idle after one more write, which proves that it is not paused.</summary>
     public void Idle() => activity = Activity.Finishing;
 
+    /// <summary>Makes the guest write a block with <see cref="LunView.BadStamp"/>, and read it again after an action.</summary>
+    public void ReadBadBlock(Action afterWrite) => breakBlock = afterWrite;
+
     public void Run()
     {
         Retry.Try(() =>
         {
             for (var (count, maxBlocks) = (0, 0); !Vm.HasExited || IsMigrating; Thread.Sleep(40))
             {
+                if (Interlocked.Exchange(ref breakBlock, null) is { } afterWrite)
+                {
+                    var block = random.Next(disk.Content.SizeBytes / BlockBytes);
+                    Perform(Vm.Request.Write, block, 1, LunView.BadStamp);
+                    afterWrite();
+                    Perform(Vm.Request.Read, block, 1, 0);
+                }
                 if (activity is not Activity.Idle and var current)
                 {
                     maxBlocks = count++ % 16 == 0 ? random.Pick([4, 16, 32, 64, 256, Vm.MaxBlocks]) : maxBlocks;
@@ -57,7 +71,11 @@ sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
             < 6 when discards => Vm.Request.Discard,
             _ => Vm.Request.Write,
         };
-        var stamp = request == Vm.Request.Write ? 1 + random.Next(Vm.Stamps - count) : 0;
+        Perform(request, first, count, request == Vm.Request.Write ? 1 + random.Next(Vm.Stamps - count) : 0);
+    }
+
+    void Perform(Vm.Request request, int first, int count, int stamp)
+    {
         Interlocked.Increment(ref requests);
         File.AppendAllText($"logs/{disk.Id}.io", $"{DateTime.UtcNow:HH:mm:ss.fff} {request} {first}+{count} {stamp}\n");
         if (request == Vm.Request.Read)
@@ -83,7 +101,7 @@ sealed class Guest(Disk disk, Vm vm, Random random, bool discards)
             var used = Vm;
             try
             {
-                return used.Submit(sequence, request, first, count, stamp);
+                return used.Submit(slot, sequence, request, first, count, stamp);
             }
             catch (Retry) when (IsMigrating || Vm != used)
             {

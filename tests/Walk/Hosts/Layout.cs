@@ -4,4 +4,6 @@ namespace OvirtSpm.Walk.Hosts;
 /// <param name="SpareKind">Of the second domain; the first is always on LUNs.</param>
 /// <param name="LongOutages">Whether a failure may outlast the leases.</param>
 /// <param name="FailsSpm">Whether each step has a failure, and each failure strikes the SPM of the first domain.</param>
-sealed record Layout(string SpareKind, string Takeover, string Messages, bool Discards, bool LongOutages, bool Subclusters, bool FailsSpm);
+/// <param name="ReducesSnapshots">Whether snapshots must return their unused extents, which 1.1.0 does not do.</param>
+sealed record Layout(string SpareKind, string Takeover, string Messages, bool Discards, bool LongOutages, bool Subclusters, bool FailsSpm,
+    bool IoThreads, bool ReducesSnapshots);

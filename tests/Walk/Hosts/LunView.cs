@@ -8,17 +8,22 @@ namespace OvirtSpm.Walk.Hosts;
 /// <remarks>The messages are those of linux/fuse.h, protocol 7.38. Inode 1 is the directory, and the LUNs follow.</remarks>
 sealed class LunView
 {
+    /// <summary>The stamp of the blocks that <see cref="HasBadBlocks"/> makes unreadable. Ordinary writes stop short of it.</summary>
+    public const ushort BadStamp = Vm.Stamps;
+
     const int Lookup = 1, Forget = 2, GetAttributes = 3, SetAttributes = 4, Open = 14, Read = 15, Write = 16, StatFs = 17, Release = 18,
         Fsync = 20, Init = 26, Interrupt = 36, BatchForget = 42, Fallocate = 43;
     const int Enoent = 2, Eio = 5, Enosys = 38;
     const int RequestHeaderBytes = 40, WriteHeaderBytes = 40, ReplyHeaderBytes = 16, BufferBytes = MiB + 4096, FirstLun = 2;
+
+    static readonly ushort[] badSector = [.. Enumerable.Repeat(BadStamp, 256)];
 
     readonly SafeFileHandle fuse = OpenShared("/dev/fuse");
     readonly SafeFileHandle[] luns = [.. Pool.Luns.Select(name => OpenShared($"luns/{name}"))];
     readonly List<byte[]> held = [];
     readonly byte[] reply = new byte[BufferBytes];
     PathState state;
-    volatile int writes;
+    volatile int writes, badReads;
 
     public LunView(string mountPoint)
     {
@@ -33,6 +38,11 @@ sealed class LunView
     public enum PathState { Up, Failing, Hanging }
 
     public int Writes => writes;
+
+    /// <summary>While set, reads of some blocks fail, and all other I/O works.</summary>
+    public bool HasBadBlocks { get; set; }
+
+    public int BadReads => badReads;
 
     public static SafeFileHandle OpenShared(string path) => File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
 
@@ -104,7 +114,13 @@ sealed class LunView
         var (lun, offsetBytes) = (luns[inode - FirstLun], BitConverter.ToInt64(body[8..]));
         if (opcode == Read)
         {
-            return RandomAccess.Read(lun, reply.AsSpan(ReplyHeaderBytes, BitConverter.ToInt32(body[16..])), offsetBytes);
+            var length = RandomAccess.Read(lun, reply.AsSpan(ReplyHeaderBytes, BitConverter.ToInt32(body[16..])), offsetBytes);
+            if (HasBadBlocks && MemoryMarshal.Cast<byte, ushort>(reply.AsSpan(ReplyHeaderBytes, length)).IndexOf(badSector) >= 0)
+            {
+                badReads++;
+                return -Eio;
+            }
+            return length;
         }
         writes++;
         if (opcode == Write)

@@ -3,17 +3,16 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Walk.Hosts;
 
-/// <summary>A QEMU process with a minimal driver for its virtio disk (legacy interface).</summary>
+/// <summary>A QEMU process with a minimal driver for one or two virtio disks (legacy interface).</summary>
 /// <remarks>
 /// A request is placed in guest memory through the qtest socket. The guest's CPU submits it at the next timer tick, so a paused guest
 /// issues no I/O, an error pauses the guest, and a pending request migrates with it.
 /// </remarks>
 sealed class Vm
 {
-    public const int Stamps = 1536, MaxBlocks = 1024;
+    public const int Stamps = 1536, MaxBlocks = 1024, MaxDisks = 2;
 
-    const int Mailbox = 0x500, Header = 0x600, Range = 0x610, Status = 0x620, Descriptors = 0x8000, UsedIndex = 0xA002;
-    const int Patterns = MiB, ReadBuffer = 8 * MiB, SectorsPerBlock = BlockBytes / 512;
+    const int Patterns = MiB, SectorsPerBlock = BlockBytes / 512;
 
     static int started;
 
@@ -22,23 +21,25 @@ sealed class Vm
     LineSocket qtest = null!;
     bool isStopped;
 
-    /// <param name="disk">The options that the activation printed.</param>
-    public Vm(Host host, string disk, bool isIncoming)
+    /// <param name="disks">The options that the activation of each disk printed.</param>
+    public Vm(Host host, IReadOnlyList<string> disks, bool hasIoThreads, bool isIncoming)
     {
+        HasIoThreads = hasIoThreads;
         (Host, powerCuts, Number) = (host, host.PowerCuts, Interlocked.Increment(ref started));
         process = host.StartLogged(Name,
         [
             "qemu-system-x86_64", "-nodefaults", "-display", "none", "-accel", "tcg,tb-size=1", "-cpu", "486", "-m", "16",
             "-bios", "tmp/firmware", "-device", $"loader,file=tmp/patterns,addr={Patterns},force-raw=on",
             "-qmp", $"unix:{Qmp},server=on,wait=off", "-qmp", $"unix:{Qmp}.own,server=on,wait=off",
-            "-qtest", $"unix:{Qmp}.test,server=on,wait=off", "-qtest-log", "none", .. $"{disk},addr=4".Split(' '),
+            "-qtest", $"unix:{Qmp}.test,server=on,wait=off", "-qtest-log", "none",
+            .. disks.SelectMany((disk, number) => new VirtioSlot(number).Options(disk, hasIoThreads).Split(' ')),
             .. isIncoming ? ["-incoming", "defer"] : new[] { "-S" },
         ]);
         Retry.Until($"{Name} starts", () => HasExited || Retry.Try(() => qtest = new LineSocket($"{Qmp}.test")) is null);
         Retry.Unless(Retry.Try(() => Execute("query-status")) is null, $"{Name} did not start: {Log}");
         if (!isIncoming)
         {
-            Boot();
+            Boot(disks.Count);
         }
     }
 
@@ -47,6 +48,8 @@ sealed class Vm
     public Host Host { get; }
 
     public int Number { get; }
+
+    public bool HasIoThreads { get; }
 
     public string Name => $"vm{Number}";
 
@@ -66,14 +69,8 @@ sealed class Vm
         byte[] code =
         [
             0xBC, 0x00, 0x70,        // mov sp,0x7000
-            0xA1, 0x00, 0x05,        // mov ax,[Mailbox]
-            0x3B, 0x06, 0x02, 0x90,  // cmp ax,[0x9002]: the index of the available ring
-            0x74, 0x09,              // je idle
-            0xA3, 0x02, 0x90,        // mov [0x9002],ax
-            0xBA, 0x10, 0xC0,        // mov dx,0xc010
-            0x31, 0xC0,              // xor ax,ax
-            0xEF,                    // out dx,ax: notify queue 0
-            0xFB, 0xF4,              // idle: sti; hlt. The timer's vector points to the first instruction
+            .. Enumerable.Range(0, MaxDisks).SelectMany(number => new VirtioSlot(number).NotifyCode()),
+            0xFB, 0xF4,              // sti; hlt. The timer's vector points to the first instruction
         ];
         byte[] reset = [0xEA, 0x00, 0x00, 0x00, 0xF0, .. new byte[11]];  // jmp 0xf000:0
         File.WriteAllBytes("tmp/firmware", [.. code, .. new byte[0xFFF0 - code.Length], .. reset]);
@@ -90,47 +87,46 @@ sealed class Vm
 
     /// <summary>Can be repeated with the same sequence number on the destination of a migration.</summary>
     /// <returns>The data of a read.</returns>
-    public byte[] Submit(ushort sequence, Request request, int firstBlock, int count, int stamp)
+    public byte[] Submit(VirtioSlot slot, ushort sequence, Request request, int firstBlock, int count, int stamp)
     {
         const int HasNext = 1, DeviceWrites = 2, MayUnmap = 1;
-        if (Peek($"readw {Mailbox}") != sequence)
+        if (Peek($"readw {slot.Mailbox}") != sequence)
         {
             var (sector, bytes) = (firstBlock * SectorsPerBlock, count * BlockBytes);
             var (address, length, flags) = request switch
             {
-                Request.Read => (ReadBuffer, bytes, DeviceWrites),
+                Request.Read => (slot.ReadBuffer, bytes, DeviceWrites),
                 Request.Write => (Patterns + (stamp - 1) * BlockBytes, bytes, 0),
-                _ => (Range, 16, 0),
+                _ => (slot.Range, 16, 0),
             };
-            Poke(Header, [(int)request, 0, sector, 0, sector, 0, count * SectorsPerBlock, request == Request.Zero ? MayUnmap : 0, -1]);
-            Poke(Descriptors,
+            Poke(slot.Header,
+                [(int)request, 0, sector, 0, sector, 0, count * SectorsPerBlock, request == Request.Zero ? MayUnmap : 0, -1]);
+            Poke(slot.Descriptors,
             [
-                Header, 0, 16, HasNext | (request == Request.Flush ? 2 : 1) << 16,
+                slot.Header, 0, 16, HasNext | (request == Request.Flush ? 2 : 1) << 16,
                 address, 0, length, flags | HasNext | 2 << 16,
-                Status, 0, 1, DeviceWrites,
+                slot.Status, 0, 1, DeviceWrites,
             ]);
-            Send($"writew {Mailbox} {sequence}");
+            Send($"writew {slot.Mailbox} {sequence}");
         }
         do
         {
             Thread.Sleep(25);
         }
-        while (Peek($"readw {UsedIndex}") != sequence);
-        Fault.Unless(Peek($"readb {Status}") == 0 || WasStopped, $"{Name} got an I/O error: {request} of {count} blocks at {firstBlock}");
-        var data = request == Request.Read ? Send($"b64read {ReadBuffer} {count * BlockBytes}") : "";
+        while (Peek($"readw {slot.UsedIndex}") != sequence);
+        Fault.Unless(Peek($"readb {slot.Status}") == 0 || WasStopped,
+            $"{Name} got an I/O error: {request} of {count} blocks at {firstBlock}");
+        var data = request == Request.Read ? Send($"b64read {slot.ReadBuffer} {count * BlockBytes}") : "";
         // The reply is truncated if QEMU was killed.
-        Retry.Unless(Peek($"readb {Status}") == 0, "QEMU is exiting");
+        Retry.Unless(Peek($"readb {slot.Status}") == 0, "QEMU is exiting");
         return Convert.FromBase64String(data);
     }
 
-    void Boot()
+    void Boot(int disks)
     {
         string[] commands =
         [
-            // PCI slot 4: I/O ports at 0xc000, bus master.
-            "outl 0xcf8 0x80002010", "outl 0xcfc 0xc001", "outl 0xcf8 0x80002004", "outw 0xcfc 5",
-            // virtio: the features flush, discard and write zeroes; the queue's page; driver ready.
-            "outb 0xc012 3", "outl 0xc004 0x6200", $"outl 0xc008 {Descriptors / 4096}", "outb 0xc012 7",
+            .. Enumerable.Range(0, disks).SelectMany(number => new VirtioSlot(number).SetupCommands()),
             // Interrupt controller: only the timer, at vector 8, with automatic end of interrupt.
             "outb 0x20 0x11", "outb 0x21 8", "outb 0x21 4", "outb 0x21 3", "outb 0x21 0xfe", "writel 0x20 0xf0000000",
             // Timer: 36 Hz.
@@ -147,7 +143,13 @@ sealed class Vm
         return JsonNode.Parse(monitor.Request($$"""{"execute":"{{command}}"}""", "{\"return", "{\"error"))!;
     }
 
-    string Send(string command) => qtest.Request(command, "OK")[2..].Trim();
+    string Send(string command)
+    {
+        lock (qtest)
+        {
+            return qtest.Request(command, "OK")[2..].Trim();
+        }
+    }
 
     long Peek(string command) => Convert.ToInt64(Send(command), 16);
 

@@ -35,6 +35,9 @@ sealed class Disk(string id, string domain, Content content)
 
     public Guest? Guest { get; set; }
 
+    /// <summary>The other disks of its guest.</summary>
+    public List<Disk> Siblings { get; set; } = [];
+
     /// <summary>Held while a guest starts, stops or migrates.</summary>
     public Lock GuestLock { get; } = new();
 

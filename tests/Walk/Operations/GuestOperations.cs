@@ -5,9 +5,13 @@ static class GuestOperations
 {
     public static Operation[] All =>
     [
-        new("start-guest", disk => disk.IsStopped, Start) { When = pool => pool.Guests.Count < 2, Weight = 12 },
+        new("start-guest", disk => disk.IsStopped, (user, disk) => Start(user, [disk]))
+            { When = pool => pool.Guests.Count < 2, Weight = 12 },
+        new("start-two-disks", disk => disk.IsStopped, StartWithTwo)
+            { When = pool => pool.Guests.Count < 2, Weight = 12, Scope = Scope.AllDisks },
+        new("read-error", disk => disk is { IsRunning: true, Domain: Pool.Main }, FailRead) { Locks = ["space"] },
         new("stop-guest", disk => disk.IsRunning, Stop) { Weight = 2 },
-        new("migrate", disk => disk.IsRunning, Migrate),
+        new("migrate", disk => disk.IsRunning, MigrateGuest),
         new("attach", disk => disk.IsStopped, Attach) { Weight = 2 },
         new("hand-over-disk", disk => disk.IsStopped, HandOver) { Weight = 2 },
     ];
@@ -17,8 +21,11 @@ static class GuestOperations
         if (disk.Guest is { } guest)
         {
             guest.Vm.Stop(Libc.Sigterm);
-            Retry.Until($"the guest of {disk.Name} ends", () => guest.HasEnded);
-            Retry.Run($"release {disk.Name}", () => ReleaseIfDead(user, disk));
+            foreach (var used in disk.Siblings.Prepend(disk))
+            {
+                Retry.Until($"the guest of {used.Name} ends", () => used.Guest?.HasEnded != false);
+                Retry.Run($"release {used.Name}", () => ReleaseIfDead(user, used));
+            }
         }
     }
 
@@ -31,7 +38,7 @@ static class GuestOperations
             {
                 Forget(user, vm);
                 Deactivate(user, disk, vm.Host);
-                disk.Guest = null;
+                (disk.Guest, disk.Siblings) = (null, []);
             }
         }
         finally
@@ -63,32 +70,83 @@ static class GuestOperations
         }
     }
 
-    static void Start(Operator user, Disk disk)
+    /// <remarks>Both are in one domain, because the guest has one QMP socket for the nodes.</remarks>
+    static void StartWithTwo(Operator user, Disk disk) =>
+        Start(user, [disk, .. user.Pool.Disks.Where(other => other != disk && other.IsStopped && other.Domain == disk.Domain).Take(1)]);
+
+    static void Start(Operator user, List<Disk> disks) => WithGuestLocks(disks, () =>
     {
-        using var held = disk.GuestLock.EnterScope();
-        var (host, vm) = (user.AnyHost, (Vm)null!);
-        Retry.Run($"start a guest on {disk.Name}", () => vm = new Vm(host, user.Spm($"volume activate {disk}", host), false));
-        disk.Guest = new Guest(disk, vm, new Random(user.Seed), user.Pool.Layout.Discards);
-        Background.Start(disk.Guest.Run);
-        user.Finish($"guest watch --qmp {vm.Qmp} --domain {disk.Domain} --on {host}", () => vm.HasExited);
+        var (host, vm, layout) = (user.AnyHost, (Vm)null!, user.Pool.Layout);
+        Retry.Run($"start a guest on {disks[0].Name}", () =>
+            vm = new Vm(host, disks.ConvertAll(disk => user.Spm($"volume activate {disk}", host)), layout.IoThreads, isIncoming: false));
+        foreach (var (number, disk) in disks.Index())
+        {
+            disk.Siblings = disks.FindAll(other => other != disk);
+            disk.Guest = new Guest(disk, vm, new VirtioSlot(number), new Random(user.Seed + number), layout.Discards);
+            Background.Start(disk.Guest.Run);
+        }
+        user.Finish($"guest watch --qmp {vm.Qmp} --domain {disks[0].Domain} --on {host}", () => vm.HasExited);
+    });
+
+    static void WithGuestLocks(List<Disk> disks, Action action)
+    {
+        if (disks is [])
+        {
+            action();
+            return;
+        }
+        using var held = disks[0].GuestLock.EnterScope();
+        WithGuestLocks(disks[1..], action);
     }
 
-    static void Migrate(Operator user, Disk disk)
+    /// <summary>A read fails for a while. That must cost no space. The step's check then requires that the guest writes again.</summary>
+    static void FailRead(Operator user, Disk disk)
     {
-        using var held = disk.GuestLock.EnterScope();
-        if (disk.Guest is not { Vm: var source } guest)
+        // The guest's last writes may still be answered with extends.
+        const int PendingExtends = 2;
+        if (disk.Guest is not { } guest)
         {
             return;
         }
+        var (luns, sizes) = (guest.Vm.Host.Luns, new HashSet<long>());
+        var before = luns.BadReads;
+        guest.ReadBadBlock(() => luns.HasBadBlocks = true);
+        Retry.Until($"a read of {disk.Name} fails", () => guest.HasEnded || luns.BadReads > before);
+        Transcript.Add($"# a read of {disk.Name} fails on {guest.Vm.Host}");
+        for (var end = Transcript.Elapsed + 3 * Pool.IoTimeout; Transcript.Elapsed < end; Thread.Sleep(200))
+        {
+            Retry.Try(() => sizes.UnionWith(
+                user.Pool.Volumes(disk.Domain).Where(volume => volume.Uuid == disk.Top!.Uuid).Select(volume => volume.AllocatedBytes)));
+        }
+        luns.HasBadBlocks = false;
+        Fault.Unless(sizes.Count <= 1 + PendingExtends, $"{disk.Name} was extended for a read error: {string.Join(", ", sizes)} bytes");
+    }
+
+    static void MigrateGuest(Operator user, Disk disk)
+    {
+        List<Disk> disks = [disk, .. disk.Siblings];
+        WithGuestLocks(disks, () =>
+        {
+            if (disks.TrueForAll(one => one.IsRunning))
+            {
+                Migrate(user, [.. disks.OrderBy(one => one.Guest!.Slot.Number)]);
+            }
+        });
+    }
+
+    static void Migrate(Operator user, List<Disk> disks)
+    {
+        var (disk, guests, source) = (disks[0], disks.ConvertAll(one => one.Guest!), disks[0].Guest!.Vm);
         var host = user.Random.Pick(user.Pool.Hosts.FindAll(other => other != source.Host));
-        guest.IsMigrating = true;
+        guests.ForEach(guest => guest.IsMigrating = true);
         Retry.Run($"migrate {disk.Name} to {host}", () =>
         {
             if (source.HasExited)
             {
                 return;
             }
-            var target = new Vm(host, user.Spm($"guest migrate-prepare {disk}", host), isIncoming: true);
+            var prepared = disks.ConvertAll(one => user.Spm($"guest migrate-prepare {one}", host));
+            var target = new Vm(host, prepared, source.HasIoThreads, isIncoming: true);
             var failed = Retry.Try(() =>
                 user.Spm($"guest migrate --qmp {target.Qmp} --via tcp:{host.Address}:{4000 + target.Number} --domain {disk.Domain}", host));
             if (failed is not null && !HasArrived(user, disk, source, target))
@@ -97,13 +155,13 @@ static class GuestOperations
                 Retry.Run($"forget {target.Name}", () => Forget(user, target));
                 throw failed;
             }
-            guest.Vm = target;
+            guests.ForEach(guest => guest.Vm = target);
             Retry.Until($"{source.Name} exits after its migration", () => source.HasExited);
         });
-        guest.IsMigrating = false;
-        if (guest.Vm == source)
+        guests.ForEach(guest => guest.IsMigrating = false);
+        if (guests[0].Vm == source)
         {
-            Retry.Run($"undo the preparation of {disk.Name}", () => Deactivate(user, disk, host));
+            disks.ForEach(one => Retry.Run($"undo the preparation of {one.Name}", () => Deactivate(user, one, host)));
         }
     }
 

@@ -33,6 +33,8 @@ static class MoveOperations
 
     public static void Run(Operator user, string command, string source, List<Disk> disks)
     {
+        // A guest with disks in two domains would need a second QMP socket.
+        disks.FindAll(disk => disk.Siblings is not []).ForEach(disk => GuestOperations.Stop(user, disk));
         var (target, abandons) = (Pool.Other(source), user.Random.OneIn(2) && user.Pool.IsFailing);
         bool HasMoved(Disk disk) => user.IsReady(target, disk.Name) && user.Volumes(source).All(volume => volume.Image != disk.Top!.Image);
         bool HasStayed(Disk disk) => user.IsReady(source, disk.Name) && (disk.IsTemplate || user.Find(target, disk.Name) is null);
