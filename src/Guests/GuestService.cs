@@ -33,6 +33,9 @@ sealed class GuestService(
     /// <summary>Returns the allocation of a volume that grows by itself, such as a file. Null if the SPM allocates space.</summary>
     public Func<Guid, long>? GrowsAlone { get; init; }
 
+    /// <summary>Finds a volume that is active only for reading, where <c>volumeOfSocket</c> finds only writable ones.</summary>
+    public Func<string, VolumeKey?> ReadOnlyVolumeAt { get; init; } = _ => null;
+
     /// <summary>The space from which guests may take headroom.</summary>
     public Func<long> SpareBytes { get; init; } = () => 0;
 
@@ -275,13 +278,23 @@ sealed class GuestService(
     {
         VolumeKey? Find(NodeDescription node) => node.OpenPath is { } path ? volumeOfSocket(path) : null;
         var options = GuestWatchOptions.Default with { Pauses = pauses };
-        var watch = MonitorOf(qmp) is { } monitor
-            ? new GuestWatch(monitor, Find, requests, storage, Decide, clock, instruments, options with { PollInterval = LibvirtPoll })
-            : isBorrowed ? new GuestWatch(
-                new BorrowedMonitor(transport(qmp), clock), Find, requests, storage,
-                input => Decide(input with { ExtendLatency = input.ExtendLatency + BorrowedMonitor.PollInterval }), clock, instruments,
-                options with { PollInterval = BorrowedMonitor.PollInterval })
-            : new GuestWatch(transport(qmp), Find, requests, storage, Decide, clock, instruments, options);
+        GrowthRule rule = Decide;
+        var monitor = MonitorOf(qmp);
+        if (monitor is not null)
+        {
+            options = options with { PollInterval = LibvirtPoll };
+        }
+        else if (isBorrowed)
+        {
+            monitor = new BorrowedMonitor(transport(qmp), clock);
+            options = options with { PollInterval = BorrowedMonitor.PollInterval };
+            rule = input => Decide(input with { ExtendLatency = input.ExtendLatency + BorrowedMonitor.PollInterval });
+        }
+        monitor ??= GuestWatch.MonitorOf(transport(qmp), options, clock);
+        var watch = new GuestWatch(monitor, Find, requests, storage, rule, clock, instruments, options)
+        {
+            FindReadOnly = node => node.OpenPath is { } path ? ReadOnlyVolumeAt(path) : null,
+        };
         watch.Changed += new GuestPauses(name, clock, History).OnChanged;
         return new MonitoredGuest(name, qmp, watch, DescribeGrowth, GrowsAlone, log);
     }
@@ -293,7 +306,7 @@ sealed class GuestService(
         if (GrowsAlone is not null)
         {
             // No threshold is needed. Only a guest paused on ENOSPC makes a request, of a token size; the grant lets it resume.
-            return new GrowthDecision(input.AllocatedBytes + 1, Never);
+            return new GrowthDecision(input.AllocatedBytes + 1, Never, GrowsAlone: true);
         }
         // The threshold applies to the current size; the target is the size to request once it is crossed.
         var (size, maximum, highest, rate, latency, sustained, nominal) = input;

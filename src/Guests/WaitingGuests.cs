@@ -33,6 +33,8 @@ sealed class WaitingGuests(
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         ValueTask.FromResult<VolumeSizes?>(maxBytes(volume) is { } bytes ? new VolumeSizes(bytes, bytes) : null);
 
+    public async ValueTask<bool> IsStorageFullAsync(CancellationToken stop) => await free().WaitAsync(stop) < MinFreeBytes;
+
     async Task<Refusal?> RefusalAsync(Guid volume, CancellationToken stop)
     {
         long left;

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>The block graph of a <see cref="ScriptedQemu"/>: qcow2 nodes on NBD sockets, and one device.</summary>
@@ -11,6 +13,9 @@ sealed class ScriptedImages(string socket)
 
     public long SizeBytes { get; set; } = GuestWorld.DiskBytes;
 
+    /// <summary>The kind of the device's first error. With -blockdev, QEMU never resets it.</summary>
+    public string IoStatus { get; set; } = "ok";
+
     public IEnumerable<string?> Volumes => Chain.Select(node => Path.GetFileNameWithoutExtension(Sockets[node]));
 
     IEnumerable<string> Images => Sockets.Keys.Where(node => Sockets[node] is not null);
@@ -19,16 +24,17 @@ sealed class ScriptedImages(string socket)
 
     public string SocketAt(int depth) => Sockets[Chain[depth]]!;
 
-    public object Query(string command) => command switch
+    public object Query(string command, JsonNode? arguments) => command switch
     {
         "query-named-block-nodes" =>
             Images.SelectMany(node => new[] { Describe(node, "qcow2", node), Describe(FileOf(node), "nbd", node) }),
+        "query-blockstats" when arguments is null => new[] { new { Device = "", Qdev = "vda", NodeName = Chain[0] } },
         "query-blockstats" => Nodes.Select(node => new
         {
             NodeName = node, Stats = new Dictionary<string, int> { ["wr_highest_offset"] = 0 },
             Parent = Images.Contains(node) ? new { NodeName = FileOf(node) } : null,
         }),
-        "query-block" => new[] { new { Device = "vda", IoStatus = "ok", Inserted = Describe(Chain[0], "qcow2", Chain[0]) } },
+        "query-block" => new[] { new { Device = "", Qdev = "vda", IoStatus, Inserted = Describe(Chain[0], "qcow2", Chain[0]) } },
         "x-debug-query-block-graph" => new
         {
             Nodes = Nodes.Select((name, id) => new { id, name, Type = "block-driver" }),
@@ -41,7 +47,11 @@ sealed class ScriptedImages(string socket)
 
     static string FileOf(string node) => $"{node}-file";
 
-    object Edge(string parent, string name, string child) => new { Parent = Nodes.IndexOf(parent), name, Child = Nodes.IndexOf(child) };
+    object Edge(string parent, string name, string child) => new
+    {
+        Parent = Nodes.IndexOf(parent), name, Child = Nodes.IndexOf(child),
+        Perm = new[] { Chain.IndexOf(parent) > 0 ? "consistent-read" : "write" },
+    };
 
     object Describe(string node, string driver, string image) => new
     {

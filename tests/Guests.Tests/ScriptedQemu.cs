@@ -66,9 +66,25 @@ sealed class ScriptedQemu : IQmpTransport
         }
         if (writing.Value.Reply is { IsCompleted: true } reply)
         {
-            (Status, writing) = (reply.Result == NbdError.None ? Status : "io-error", null);
-            world.Written += reply.Result == NbdError.None ? 1 : 0;
+            writing = null;
+            if (reply.Result == NbdError.None)
+            {
+                world.Written++;
+                return;
+            }
+            Pause(reply.Result == NbdError.NoSpace);
         }
+    }
+
+    void Pause(bool nospace)
+    {
+        Status = "io-error";
+        if (Images.IoStatus == "ok")
+        {
+            Images.IoStatus = nospace ? "nospace" : "failed";
+        }
+        var error = new { Event = "BLOCK_IO_ERROR", Data = new { NodeName = Images.Chain[0], nospace, Action = "stop" } };
+        monitors.ForEach(monitor => monitor.Send(error));
     }
 
     public void MigrateTo(ScriptedQemu target)
@@ -107,7 +123,7 @@ sealed class ScriptedQemu : IQmpTransport
         var (command, id) = ((string)message["execute"]!, (long)message["id"]!);
         if (command.Contains("query") || command is "qmp_capabilities" or "block-set-write-threshold")
         {
-            world.After(0, IfAlive(() => monitor.Send(new { id, Return = Query(command) })));
+            world.After(0, IfAlive(() => monitor.Send(new { id, Return = Query(command, message["arguments"]) })));
             return;
         }
         world.Step($"QEMU on {host.Address} receives {command}", IfAlive(() =>
@@ -120,13 +136,13 @@ sealed class ScriptedQemu : IQmpTransport
 
     Action IfAlive(Action act) => () => (HasExited ? null : act)?.Invoke();
 
-    object Query(string command) => command switch
+    object Query(string command, JsonNode? arguments) => command switch
     {
         "qmp_capabilities" or "block-set-write-threshold" => new { },
         "query-status" => new { Status },
         "query-migrate" => new { Status = Migration },
         "query-jobs" or "query-block-jobs" => job is null ? [] : new[] { job },
-        _ => Images.Query(command),
+        _ => Images.Query(command, arguments),
     };
 
     /// <returns>The error, if the command is rejected.</returns>
@@ -163,6 +179,10 @@ sealed class ScriptedQemu : IQmpTransport
                 startsOnArrival = command == "cont";
                 break;
             case "stop" or "cont":
+                if (command == "cont" && Status == "io-error")
+                {
+                    monitors.ForEach(monitor => monitor.Send(new { Event = "RESUME" }));
+                }
                 Status = command == "cont" ? "running" : "paused";
                 Assert.False(world.Hosts.All(one => one.Qemu?.Status == "running"), "the guest runs on both hosts");
                 break;

@@ -44,6 +44,9 @@ sealed class DomainDisk(XElement element)
     /// <summary>The disk's target name, such as <c>vda</c>.</summary>
     public string Target => (string?)element.Element("target")?.Attribute("dev") ?? "";
 
+    /// <summary>The device's name in QEMU and in libvirt's events; null unless the domain runs.</summary>
+    public string? Alias => (string?)element.Element("alias")?.Attribute("name");
+
     public bool IsCdrom => (string?)element.Attribute("device") == "cdrom";
 
     public bool ReadOnly => IsCdrom || element.Element("readonly") is not null;

@@ -317,7 +317,7 @@ sealed partial class LibvirtGuests(
         {
             return;
         }
-        open = [.. (await session.PollAsync(null, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
+        open = [.. (await session.PollAsync(null, PollScope.None, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
         foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
         {
             if (DiskLookup.TryFind(one.Disk, all) is { } top && open.Contains(top.Uuid))

@@ -26,8 +26,12 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>Null for a guest that is watched through a QMP socket.</summary>
     public Guid? LibvirtDomain => LibvirtAddress.DomainOf(asked.Qmp);
 
-    public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Refusal.Conflict(
-        $"guest '{Name}' is running a block stream job. Wait for it to complete.");
+    public async Task<BlockGraph> GraphAsync() => await orders.GraphAsync() ?? throw Streaming();
+
+    /// <inheritdoc cref="GuestOrders.LayoutAsync" path="/summary"/>
+    public async Task<BlockGraph> LayoutAsync() => await orders.LayoutAsync() ?? throw Streaming();
+
+    Refusal Streaming() => Refusal.Conflict($"guest '{Name}' is running a block stream job. Wait for it to complete.");
 
     /// <summary>
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
@@ -90,7 +94,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     {
         async Task<List<OpenImage>> UnusedAsync()
         {
-            var graph = await GraphAsync();
+            var graph = await LayoutAsync();
             return [.. graph.Images.Where(which).ExceptBy(graph.Chains.SelectMany(chain => chain.Images).Select(image => image.Node), image => image.Node)];
         }
         // libvirt deletes its own nodes.
@@ -128,5 +132,6 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// never resume it. If the cause persists, the resumed guest pauses again, with an error that the watch handles.
     /// </summary>
     public bool ResumesFrom(string runStatus) => runStatus == "io-error"
-        && (Watch.State.Policy.Behavior == ResumeBehavior.AutoResume || Watch.State.Disks.Any(disk => disk.PausedForSpace));
+        && (Watch.State.Policy.Behavior == ResumeBehavior.AutoResume
+            || !Watch.State.IsPausedOnError && Watch.State.Disks.Any(disk => disk.PausedForSpace));
 }

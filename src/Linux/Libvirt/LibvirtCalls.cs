@@ -8,6 +8,7 @@ static unsafe partial class LibvirtCalls
     public const string Library = "libvirt.so.0";
 
     public const int LifecycleEvent = 0, DeviceRemovedEvent = 15, BlockJobEvent = 16, DeviceAddedEvent = 19, ThresholdEvent = 24;
+    public const int IoErrorEvent = 6, IoErrorPauses = 1;
     public const int Suspended = 3, Resumed = 4, Stopped = 5;
     public const int StateRunning = 1, StatePaused = 3, StateShutOff = 5;
     public const int PausedForMigration = 2, PausedOnError = 5, PausedStartingUp = 11, PausedPostCopy = 12, PausedPostCopyFailed = 13;

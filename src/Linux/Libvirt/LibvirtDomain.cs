@@ -58,6 +58,7 @@ sealed unsafe class LibvirtDomain : SafeHandle
         Check(virConnectRegisterCloseCallback(connection, &OnClosed, handle, 0), "event registration");
         Register(LifecycleEvent, (delegate* unmanaged<nint, nint, int, int, nint, int>)&OnLifecycle);
         Register(ThresholdEvent, (delegate* unmanaged<nint, nint, nint, nint, ulong, ulong, nint, void>)&OnThreshold);
+        Register(IoErrorEvent, (delegate* unmanaged<nint, nint, nint, nint, int, nint, nint, void>)&OnIoError);
         Register(BlockJobEvent, (delegate* unmanaged<nint, nint, nint, int, int, nint, void>)&OnBlockJob);
         Register(DeviceAddedEvent, (delegate* unmanaged<nint, nint, nint, nint, void>)&OnDevice);
         Register(DeviceRemovedEvent, (delegate* unmanaged<nint, nint, nint, nint, void>)&OnDevice);
@@ -226,6 +227,16 @@ sealed unsafe class LibvirtDomain : SafeHandle
         {
             Raise(opaque, new GuestEvent.ThresholdPassed(
                 Marshal.PtrToStringUTF8(disk) ?? "", (long)threshold, (long)excess, self.clock.GetTimestamp()));
+        }
+    }
+
+    [UnmanagedCallersOnly]
+    static void OnIoError(nint connection, nint domain, nint path, nint alias, int action, nint reason, nint opaque)
+    {
+        if (action == IoErrorPauses && subscribed.GetValueOrDefault(opaque) is { } self)
+        {
+            Raise(opaque, new GuestEvent.IoError(
+                Marshal.PtrToStringUTF8(alias) ?? "", Marshal.PtrToStringUTF8(reason) == "enospc", self.clock.GetTimestamp()));
         }
     }
 

@@ -13,7 +13,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 {
     Task<MigrationPhase>? phaseCall;
 
-    public GuestOrders Orders => new(ExecuteAsync);
+    public GuestOrders Orders => field ??= new(ExecuteAsync);
 
     /// <summary>Runs a blocking call on a thread of its own, which may outlive the caller's wait.</summary>
     public static Task<T> BlockingAsync<T>(Func<T> call) =>
@@ -21,14 +21,10 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => domain.Events.ReadAllAsync(stop);
 
-    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) =>
-        await CallAsync(() => ReadBlockState(last), stop);
+    public async ValueTask<BlockState> PollAsync(BlockState? last, PollScope scope, CancellationToken stop) =>
+        await CallAsync(() => ReadBlockState(last, scope), stop);
 
-    public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) => CallAsync(() =>
-    {
-        var status = RunStatus();
-        return (status, Devices(Disks(), status));
-    }, stop);
+    public Task<string> RunStatusAsync(CancellationToken stop) => CallAsync(RunStatus, stop);
 
     /// <summary>
     /// Queries the migration phase. Callers poll and may stop waiting early, so they share a query that is still in progress.
@@ -81,42 +77,75 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
         _ => "paused",
     };
 
-    IReadOnlyList<DeviceStatus> Devices(List<DomainDisk> disks, string status)
+    static string IoStatusOf(Dictionary<string, bool> errors, DomainDisk disk)
     {
-        var errors = status == "io-error" ? domain.DiskErrors(disks.Count) : [];
-        return [.. disks.Select(disk => new DeviceStatus(
-            disk.Target, NodeOf(disk, disk.Layers[0]), !errors.TryGetValue(disk.Target, out var isFull) ? "ok" : isFull ? "nospace"
-                : "failed",
-            FileOf(disk.Layers[0]), disk.ReadOnly))];
+        if (!errors.TryGetValue(disk.Target, out var isFull))
+        {
+            return "ok";
+        }
+        return isFull ? "nospace" : "failed";
     }
 
-    BlockState ReadBlockState(BlockState? last)
+    static bool HasSameNodes(BlockState last, Dictionary<string, NodeDescription> nodes) => last.Nodes.Count == nodes.Count
+        && last.Nodes.Values.All(node => nodes.GetValueOrDefault(node.NodeName) == node with { WriteThresholdBytes = null });
+
+    static Dictionary<string, NodeDescription> NodesOf(List<DomainDisk> disks, Dictionary<DomainDisk, int?> jobs)
+    {
+        Dictionary<string, NodeDescription> nodes = [];
+        foreach (var disk in disks)
+        {
+            foreach (var (depth, layer) in disk.Layers.Index())
+            {
+                var driver = layer.Type switch { "network" => "nbd", "block" => "host_device", _ => "file" };
+                var isReadOnly = disk.ReadOnly || (depth > 0 && jobs[disk] is null);
+                nodes[NodeOf(disk, layer)] = new(NodeOf(disk, layer), driver, FileOf(layer), isReadOnly, null);
+            }
+        }
+        return nodes;
+    }
+
+    BlockState ReadBlockState(BlockState? last, PollScope scope)
     {
         var (status, disks) = (RunStatus(), Disks());
         var phase = Phase();
         var mayHaveJobs = phase == MigrationPhase.Arrived;
         var jobs = disks.ToDictionary(disk => disk, disk => mayHaveJobs && disk.Layers.Count > 1 ? domain.BlockJob(disk.Target) : null);
-        // The statistics include the query that crashes QEMU 7.2 at the end of a stream job; see BlockState.
-        // That query also reads the image if it has bitmaps, and a held read would block QEMU at a switchover.
-        var stats = jobs.ContainsValue(PullJob) || phase is MigrationPhase.Switching or MigrationPhase.Incoming ? [] : domain.ImageStats();
-        Dictionary<string, NodeDescription> nodes = [];
-        Dictionary<string, long> highest = [], sizes = [];
+        var nodes = NodesOf(disks, jobs);
+        var errors = scope.HasFlag(PollScope.IoStatusIfPaused) && status == "io-error" ? domain.DiskErrors(disks.Count) : null;
+
+        // For the statistics, libvirt has QEMU describe all nodes, which is slow on a long chain; see NodeCache.
+        var needsStats = scope.HasFlag(PollScope.Images) || errors is not null
+            || last is not { LacksImages: false } || !HasSameNodes(last, nodes);
+        // That query crashes QEMU 7.2 at the end of a stream job; see BlockPoll.
+        // It also reads the image if it has bitmaps, and a held read would block QEMU at a switchover.
+        var mayQuery = !jobs.ContainsValue(PullJob) && phase is not (MigrationPhase.Switching or MigrationPhase.Incoming);
+        var stats = needsStats && mayQuery ? domain.ImageStats() : [];
+
+        Dictionary<string, long> highest = [];
+        List<DeviceStatus> devices = [];
         foreach (var disk in disks)
         {
-            foreach (var (depth, layer) in disk.Layers.Index())
+            foreach (var layer in disk.Layers)
             {
-                var (node, isKnown) = (NodeOf(disk, layer), stats.TryGetValue(layer.Index ?? "", out var image));
-                var driver = layer.Type switch { "network" => "nbd", "block" => "host_device", _ => "file" };
-                var isReadOnly = disk.ReadOnly || (depth > 0 && jobs[disk] is null);
-                nodes[node] = new(node, driver, FileOf(layer), isReadOnly, isKnown ? image.Threshold : null);
-                highest[node] = image.Highest;
-                sizes[node] = isKnown ? image.Capacity : last?.Devices.FirstOrDefault(one => one.NodeName == node)?.VirtualBytes ?? 0;
+                if (stats.TryGetValue(layer.Index ?? "", out var image))
+                {
+                    var node = NodeOf(disk, layer);
+                    (nodes[node], highest[node]) = (nodes[node] with { WriteThresholdBytes = image.Threshold }, image.Highest);
+                }
             }
+            var top = NodeOf(disk, disk.Layers[0]);
+            var lastBytes = last?.Devices.FirstOrDefault(one => one.NodeName == top)?.VirtualBytes ?? 0;
+            devices.Add(new(disk.Target, top, disk.ReadOnly)
+            {
+                VirtualBytes = stats.TryGetValue(disk.Layers[0].Index ?? "", out var measured) ? measured.Capacity : lastBytes,
+                IoStatus = errors is null ? "" : IoStatusOf(errors, disk),
+                Alias = disk.Alias,
+            });
         }
-        return new BlockState(
-            status, nodes, highest, new Dictionary<string, string>(),
-            [.. Devices(disks, status).Select(device => device with { VirtualBytes = sizes[device.NodeName] })])
+        return new BlockState(status, nodes, highest, new Dictionary<string, string>(), devices)
         {
+            HasIoStatus = errors is not null,
+            LacksImages = needsStats && stats.Count == 0,
             Backing = disks.SelectMany(disk =>
                 disk.Layers.Skip(1).Select(layer => (Top: NodeOf(disk, disk.Layers[0]), File: FileOf(layer))))
                 .ToLookup(one => one.Top, one => one.File),

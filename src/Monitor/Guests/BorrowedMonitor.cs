@@ -18,6 +18,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
         QmpLimits.Default with { GreetingTimeout = Timeout.InfiniteTimeSpan, CommandTimeout = TimeSpan.FromMinutes(2) };
 
     private readonly SemaphoreSlim talking = new(1);
+    private readonly NodeCache nodes = new();
     private volatile Channel<GuestEvent> events = Channel.CreateUnbounded<GuestEvent>();
 
     public string Name => transport.Name;
@@ -35,6 +36,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
         while (!stop.IsCancellationRequested)
         {
             events = Channel.CreateUnbounded<GuestEvent>();
+            nodes.Clear();
             Task greeted = WithSessionAsync(_ => Task.FromResult(true), stop);
             await greeted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             Trouble = greeted.Exception?.InnerException?.Message ?? "";
@@ -47,14 +49,13 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     public IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop) => events.Reader.ReadAllAsync(stop);
 
-    public async ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop)
+    public async ValueTask<BlockState> PollAsync(BlockState? last, PollScope scope, CancellationToken stop)
     {
-        var state = await WithSessionAsync(qemu => qemu.PollAsync(last, default).AsTask(), stop);
+        var state = await WithSessionAsync(qemu => qemu.PollAsync(last, scope, default).AsTask(), stop);
         return state with { Nodes = state.Nodes.ToDictionary(node => node.Key, node => node.Value with { WriteThresholdBytes = null }) };
     }
 
-    public Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop) =>
-        WithSessionAsync(qemu => qemu.RunStateAsync(default), stop);
+    public Task<string> RunStatusAsync(CancellationToken stop) => WithSessionAsync(qemu => qemu.RunStatusAsync(default), stop);
 
     public Task<MigrationPhase> MigrationAsync(CancellationToken stop) => WithSessionAsync(qemu => qemu.MigrationAsync(default), stop);
 
@@ -78,7 +79,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
     /// <summary>Runs the action only if the guest is still paused on an I/O error: its manager may have resumed or migrated it.</summary>
     private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => WithSessionAsync(async qemu =>
     {
-        var isPaused = (await qemu.RunStateAsync(default)).RunStatus == "io-error";
+        var isPaused = await qemu.RunStatusAsync(default) == "io-error";
         await (isPaused ? act(qemu) : Task.CompletedTask);
         return isPaused;
     }, stop);
@@ -93,7 +94,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
             try
             {
                 await using var qmp = await QmpSession.OpenAsync(await transport.ConnectAsync(default), LongTimeouts, clock, default);
-                return await talk(new QmpMonitor.Session(qmp));
+                return await talk(new QmpMonitor.Session(qmp, nodes));
             }
             catch (IOException failed)
             {

@@ -41,6 +41,9 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
     /// <summary>The threshold was set or has fired since the current poll began, so the polled threshold is stale.</summary>
     public bool ThresholdTouched { get; set; }
 
+    /// <summary>The allocation when the guest last ran, or when the disk was attached. A write beyond it may have found no space.</summary>
+    public long EndBeforePauseBytes { get; set; }
+
     public long Extends { get; private set; }
 
     public TimeSpan? LastLatency { get; private set; }
@@ -62,8 +65,8 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
             case DiskInput.ThresholdPassed passed:
                 Observe(passed.EndBytes, timestamp);
                 break;
-            case DiskInput.Polled polled:
-                Observe(polled.HighestBytes, timestamp);
+            case DiskInput.Polled { HighestBytes: { } highest }:
+                Observe(highest, timestamp);
                 break;
         }
         var step = (Watch with

@@ -5,7 +5,8 @@ namespace OvirtSpm.Monitor.Guests;
 /// <summary>Dispatches a guest's events to its disks, and sends their extend requests. Must be called only from the guest's loop.</summary>
 internal sealed class GuestDisks(
     Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, GrowthRule policy, TimeProvider clock,
-    MonitorInstruments instruments, GuestWatchOptions options, Action<Action> post, Action<GuestDisk, long> setThreshold, Action resume)
+    MonitorInstruments instruments, GuestWatchOptions options, Action<Action> post, Action<GuestDisk, long> setThreshold, Action resume,
+    Action attached)
 {
     private readonly List<GuestDisk> disks = [];
     private IReadOnlyDictionary<string, string> below = new Dictionary<string, string>();
@@ -13,6 +14,13 @@ internal sealed class GuestDisks(
     public CancellationToken Stop { get; set; }
 
     public bool NeedPolling => disks.Any(disk => disk.Present && !disk.Attached || disk.Watch.NeedsPolling);
+
+    public bool LackThreshold => disks.Any(disk => disk.Watch.Phase is DiskPhase.Unarmed);
+
+    public bool WaitAtMaximum => disks.Any(disk => disk.Watch is { Phase: DiskPhase.Full, HasSpace: false });
+
+    /// <summary>The first query for a disk's sizes is in flight.</summary>
+    public bool AwaitSizes => disks.Any(disk => disk is { Attaching: true, Trouble: "" });
 
     public bool AllPausedHaveSpace => disks.All(disk => !disk.FoundPaused && (!disk.Attached || disk.Watch.HasSpace));
 
@@ -30,11 +38,10 @@ internal sealed class GuestDisks(
     public bool? HasSpace(string nodeName) =>
         OfNode(nodeName) is { } disk ? disk is { Attached: true, Watch: { Paused: true, HasSpace: true } } : null;
 
-    /// <summary>Volumes under the disks whose I/O failed.</summary>
-    public IReadOnlyList<VolumeKey> Failed => [.. disks.Where(disk => disk.Failed).Select(disk => disk.Volume)];
-
-    /// <summary>The volume under a block node; null if it is not a watched disk.</summary>
-    public VolumeKey? VolumeOf(string nodeName) => OfNode(nodeName)?.Volume;
+    /// <summary>The node's own evidence that a device is out of space. QEMU's highest write includes failed writes.</summary>
+    public bool IsOutOfSpace(DeviceStatus device, BlockState polled, bool isStorageFull) =>
+        OfNode(device.NodeName) is { Attached: true } disk
+        && (isStorageFull || polled.HighestBytes.GetValueOrDefault(disk.NodeName) > disk.EndBeforePauseBytes);
 
     public void ThresholdPassed(GuestEvent.ThresholdPassed happened)
     {
@@ -69,7 +76,7 @@ internal sealed class GuestDisks(
     {
         foreach (var disk in disks)
         {
-            (disk.FoundPaused, disk.Failed) = (false, false);
+            (disk.FoundPaused, disk.Failed, disk.EndBeforePauseBytes) = (false, false, disk.Watch.AllocatedBytes);
             Step(disk, new DiskInput.Resumed());
         }
     }
@@ -95,10 +102,7 @@ internal sealed class GuestDisks(
             disk.ThresholdTouched = false;
     }
 
-    /// <param name="arePausesCurrent">
-    /// False if the guest was paused or resumed during the poll, which makes the polled pause state stale.
-    /// </param>
-    public void ApplyPoll(BlockState polled, bool arePausesCurrent)
+    public void ApplyPoll(BlockState polled)
     {
         below = polled.Below;
         HashSet<GuestDisk> present = [];
@@ -110,10 +114,8 @@ internal sealed class GuestDisks(
             Detach(disk, $"node {disk.NodeName} no longer exists: the disk was removed or replaced");
 
         foreach (var disk in disks.Where(disk => disk.Attached))
-            Step(disk, new DiskInput.Polled(polled.HighestBytes.GetValueOrDefault(disk.NodeName),
+            Step(disk, new DiskInput.Polled(polled.HighestBytes.TryGetValue(disk.NodeName, out var highest) ? highest : null,
                 disk.ThresholdTouched ? null : polled.Nodes[disk.NodeName].WriteThresholdBytes));
-        if (arePausesCurrent)
-            ApplyPauses(polled);
         ReadTops(polled);
     }
 
@@ -123,13 +125,12 @@ internal sealed class GuestDisks(
         List<VolumeKey> covered = [];
         foreach (var device in polled.Devices.Where(device => !device.ReadOnly))
         {
-            if (polled.Nodes.GetValueOrDefault(BlockState.Bottom(below, device.NodeName)) is not { } top)
+            if (polled.BottomOf(device) is not { } top)
                 continue;
             if (findVolume(top) is { } volume)
                 sizes[volume] = device.VirtualBytes;
             else
-                covered.AddRange(polled.Backing[device.NodeName]
-                    .Select(file => findVolume(NodeDescription.UnderDevice("", file, readOnly: true))).OfType<VolumeKey>().Take(1));
+                covered.AddRange(polled.BackingOf(device.NodeName).Select(findVolume).OfType<VolumeKey>().Take(1));
         }
         (VirtualBytes, Covered) = (sizes, covered);
     }
@@ -146,20 +147,15 @@ internal sealed class GuestDisks(
             Detach(disk, reason);
     }
 
-    private void ApplyPauses(BlockState polled)
+    /// <summary>Marks the disks on which the guest is paused.</summary>
+    public void ApplyFaults(IReadOnlyList<DeviceFault> faults)
     {
-        HashSet<string> Bottoms(string ioStatus) =>
-            [.. polled.Devices.Where(device => device.IoStatus == ioStatus).Select(device => BlockState.Bottom(below, device.NodeName))];
-
-        var (runStatus, outOfSpace, failed) = (polled.RunStatus, Bottoms("nospace"), Bottoms("failed"));
         foreach (var disk in disks.Where(disk => disk.Present))
         {
-            disk.Failed = failed.Contains(disk.NodeName) && runStatus != "running";
-            var paused = outOfSpace.Contains(disk.NodeName) && runStatus != "running";
-            if (paused && !disk.Watch.Paused)
+            var own = faults.Where(fault => OfNode(fault.NodeName) == disk).ToList();
+            disk.Failed = own.Exists(fault => fault.Kind is not FaultKind.NoSpace);
+            if (own.Exists(fault => fault.Kind is FaultKind.NoSpace) && !disk.Watch.Paused)
                 NoSpace(disk.NodeName, clock.GetTimestamp());
-            else if (!paused && disk.Watch.Paused && runStatus == "running")
-                Step(disk, new DiskInput.Resumed());
         }
     }
 
@@ -219,6 +215,8 @@ internal sealed class GuestDisks(
             return; // the next poll retries
         disk.Attached = true;
         Step(disk, new DiskInput.Attached(disk.NodeName, known, disk.ThresholdTouched ? 0 : armedBytes));
+        disk.EndBeforePauseBytes = disk.Watch.AllocatedBytes;
+        attached();
         if (!disk.FoundPaused)
             return;
         disk.FoundPaused = false;

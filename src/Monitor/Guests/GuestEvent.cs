@@ -7,8 +7,9 @@ public abstract record GuestEvent
 
     public sealed record ThresholdPassed(string Node, long ThresholdBytes, long ExcessBytes, long Timestamp) : GuestEvent;
 
-    /// <param name="PausedForSpace">The disk is out of space, and the error pauses the guest.</param>
-    public sealed record IoError(string Node, bool PausedForSpace, long Timestamp) : GuestEvent;
+    /// <summary>An I/O error that pauses the guest.</summary>
+    /// <param name="Source">The device's node, or its <see cref="DeviceStatus.Alias"/>.</param>
+    public sealed record IoError(string Source, bool IsNoSpace, long Timestamp) : GuestEvent;
 
     public sealed record Resumed : GuestEvent;
 

@@ -6,15 +6,32 @@ namespace OvirtSpm.Monitor.Guests;
 public sealed partial class GuestWatch
 {
     private readonly IStorageProbe storage;
+    private readonly Func<NodeDescription, VolumeKey?> findVolume;
+    private readonly PauseCauses causes = new();
     private StoragePause pause;
     private bool resuming, resumeAgain, killing;
     private string resumeTrouble = "", killed = "";
+
+    /// <summary>Finds the volumes that are active only for reading. They are never extended, but are probed after an error.</summary>
+    public Func<NodeDescription, VolumeKey?> FindReadOnly { get; init; } = _ => null;
 
     private TimeSpan Now => clock.GetElapsedTime(0);
 
     // With the kill policy, the time in which a guest may be resumed counts from the last poll that saw it running, so frequent polls lose
     // less of it.
     private bool NeedsClosePolling => pause.IsPaused || resumeTrouble.Length > 0 || pause.Policy.Behavior is ResumeBehavior.Kill;
+
+    private bool HasFailed => causes.Faults.Any(fault => fault.Kind is not FaultKind.NoSpace);
+
+    /// <summary>The guest waits for space, or the watch cannot rule that out.</summary>
+    private bool MayWaitForSpace => causes.Faults.Any(fault => fault.Kind is not FaultKind.Failed);
+
+    /// <summary>The volumes under the devices whose I/O has failed, or may have.</summary>
+    private VolumeKey[] FailedVolumes =>
+    [
+        .. causes.Faults.Where(fault => fault.Kind is not FaultKind.NoSpace).Select(fault => VolumeUnder(fault.NodeName))
+            .OfType<VolumeKey>().Distinct(),
+    ];
 
     /// <summary>Changes the policy. It also applies to a pause that is already in progress.</summary>
     public void Use(PausePolicy policy) => Post(() =>
@@ -27,12 +44,49 @@ public sealed partial class GuestWatch
     {
         (resuming, resumeAgain, killing, resumeTrouble, killed) = (false, false, false, "", "");
         pause = pause.Interrupted();
+        causes.Reset();
     }
 
-    private void ApplyRunState(BlockState polled, TimeSpan began)
+    /// <summary>The uppermost volume in the chain of a device's node; null if the chain has none that the guest may use.</summary>
+    private VolumeKey? VolumeUnder(string nodeName)
     {
-        var (wasPaused, any) = (pause.IsPaused, polled.Devices.Any(HasFailed));
-        pause = pause.Observe(began, Now, polled.RunStatus, disks.Failed.Count > 0, any);
+        if (lastPoll?.Devices.FirstOrDefault(one => one.NodeName == nodeName) is not { } device || lastPoll.BottomOf(device) is not { } top)
+            return null;
+        if (findVolume(top) is { } volume)
+            return volume;
+        // R11: a guest must not retry its writes on a volume that this host may only read.
+        if (FindReadOnly(top) is { } readable)
+            return device.ReadOnly ? readable : null;
+        return lastPoll.BackingOf(nodeName).Select(layer => findVolume(layer) ?? FindReadOnly(layer)).FirstOrDefault(key => key.HasValue);
+    }
+
+    /// <summary>A pause whose error was missed can be judged once the sizes of the disks are known.</summary>
+    private void PollIfPaused()
+    {
+        if (runStatus == "io-error")
+            Poll();
+    }
+
+    private void ApplyError(GuestEvent.IoError error)
+    {
+        // The disk may have been hotplugged since the last poll.
+        if (causes.Report(error, lastPoll) is not { } device || error.IsNoSpace && !disks.NoSpace(device.NodeName, error.Timestamp))
+            Poll();
+        // QEMU 10 delays repeated errors, so this one may arrive when the guest is already paused, or runs again.
+        else if (!polling)
+            pollTimer!.Change(options.UnarmedPollInterval, Timeout.InfiniteTimeSpan);
+    }
+
+    private void ApplyRunState(BlockState polled, TimeSpan began, bool isStorageFull)
+    {
+        causes.Judge(polled, disks.AwaitSizes ? null : device => disks.IsOutOfSpace(device, polled, isStorageFull));
+        if (polled.RunStatus == "running")
+            disks.Resumed();
+        else
+            disks.ApplyFaults(causes.Faults);
+
+        var (wasPaused, any) = (pause.IsPaused, HasFailed);
+        pause = pause.Observe(began, Now, polled.RunStatus, FailedVolumes.Length > 0, any);
         if (polled.RunStatus == "running")
             resumeTrouble = "";
         if (pause.IsPaused && !wasPaused)
@@ -58,7 +112,7 @@ public sealed partial class GuestWatch
             AskWhetherToResume(current, new Dictionary<VolumeKey, StorageHealth>(), Now);
             return;
         }
-        var (failed, began) = (disks.Failed.Distinct().ToArray(), Now);
+        var (failed, began) = (FailedVolumes, Now);
         Begin(async () =>
         {
             var decisions = await Task.WhenAll(failed.Select(ProbeAsync));
@@ -70,21 +124,21 @@ public sealed partial class GuestWatch
         Begin(async () =>
     {
         var before = runChanges;
-        var (status, devices) = await current.RunStateAsync(stop);
+        var status = await current.RunStatusAsync(stop);
         return () =>
         {
-            var byError = devices.Any(HasFailed);
-            var decision = ResumeRule.Decide(status, devices, disks.HasSpace, node => AfterError(node, probed, Now - began));
+            var decision = ResumeRule.Decide(status, causes.Faults, disks.HasSpace, node => AfterError(node, probed, Now - began));
             // If the run state has changed, the probes belong to an earlier pause. The next poll evaluates the new one.
-            if (byError && before != runChanges && decision is ResumeDecision.Continue)
+            var isOutdated = HasFailed && before != runChanges;
+            if (decision is ResumeDecision.Continue && (isOutdated || causes.AwaitsPoll || causes.Faults.Count == 0))
                 FinishResume("");
             else
-                Resume(current, decision, byError, before == runChanges);
+                Resume(current, decision, HasFailed, before == runChanges);
         };
     }, current, FinishResume);
 
     private StorageHealth? AfterError(string nodeName, IReadOnlyDictionary<VolumeKey, StorageHealth> probed, TimeSpan age) =>
-        disks.VolumeOf(nodeName) is not { } volume ? null
+        VolumeUnder(nodeName) is not { } volume ? null
         // Check the policy again: a slow probe may have outlasted the kill timeout.
         : pause.Decide(Now) switch
         {
@@ -93,6 +147,20 @@ public sealed partial class GuestWatch
             PauseDecision.Try when age <= 2 * options.ProbeTimeout && probed.TryGetValue(volume, out var decision) => decision,
             _ => new StorageHealth.Broken("its storage will be checked again shortly"),
         };
+
+    /// <summary>Storage that does not respond is not full but broken, which the probe then finds.</summary>
+    private async Task<bool> IsStorageFullAsync()
+    {
+        try
+        {
+            return await requests.IsStorageFullAsync(stop).AsTask().WaitAsync(options.ProbeTimeout, clock, stop);
+        }
+        catch (Exception error) when (error is not OperationCanceledException)
+        {
+            MonitorTrace.PortFailed?.Invoke(error);
+            return false;
+        }
+    }
 
     /// <summary>Treats an exception or a timeout as broken storage.</summary>
     private async Task<StorageHealth> ProbeAsync(VolumeKey volume)
@@ -119,6 +187,7 @@ public sealed partial class GuestWatch
         switch (decision)
         {
             case ResumeDecision.Continue:
+                var recovered = FailedVolumes;
                 Begin(async () =>
                 {
                     var sent = Now;
@@ -127,6 +196,7 @@ public sealed partial class GuestWatch
                     {
                         // The reply to cont only acknowledges the command; the RESUME event reports that the guest is running.
                         instruments.Resumed(byError);
+                        Array.ForEach(recovered, storage.Resumed);
                         if (byError)
                             pause = pause.Continued(sent);
                         FinishResume("");
@@ -160,24 +230,33 @@ public sealed partial class GuestWatch
         if (session is not { } current || killing)
             return;
         killing = true;
+        var (before, doubtful) = (runChanges, MayWaitForSpace ? FailedVolumes : []);
         Begin(async () =>
         {
-            var before = runChanges;
-            var (status, devices) = await current.RunStateAsync(stop);
+            // If the storage works, such a guest merely waits for space, and must not be killed.
+            var probed = await Task.WhenAll(doubtful.Select(ProbeAsync));
+            var isSpared = probed.Length > 0 && probed.All(health => health is StorageHealth.Healthy);
+            var status = await current.RunStatusAsync(stop);
             return () =>
             {
+                killing = false;
                 // Another client may have resumed or paused the guest since the poll.
-                var isSamePause = status == "io-error" && devices.Any(HasFailed) && before == runChanges;
-                if (isSamePause && pause.Decide(Now) is PauseDecision.Kill decision)
+                if (status != "io-error" || !HasFailed || before != runChanges || pause.Decide(Now) is not PauseDecision.Kill decision)
+                    return;
+                if (!isSpared)
+                {
                     Quit(current, decision.PausedFor);
-                else
-                    killing = false;
+                    return;
+                }
+                pause = pause.Spared(Now);
+                Resume();
             };
         }, current, trouble => (killing, resumeTrouble) = (false, $"it was paused for too long, but could not be killed: {trouble}"));
     }
 
     private void Quit(IGuestSession current, TimeSpan pausedFor)
     {
+        killing = true;
         killed = $"killed by its policy: it was paused on a storage error for {pausedFor.TotalSeconds:0} s";
         instruments.Kills.Add(1);
         // R16: the failed requests are queued in the guest's device, not in the storage, so quitting does not wait for them.
@@ -187,6 +266,4 @@ public sealed partial class GuestWatch
             return () => { };
         }, current, trouble => (killing, resumeTrouble) = (false, $"it was paused for too long, but could not be killed: {trouble}"));
     }
-
-    private static bool HasFailed(DeviceStatus device) => device.IoStatus == "failed";
 }

@@ -15,6 +15,8 @@ public sealed partial class GuestWatch
 {
     private readonly IGuestMonitor connection;
     private readonly GuestDisks disks;
+    private readonly IExtendRequests requests;
+    private readonly PollSchedule schedule = new();
     private readonly GuestWatchOptions options;
     private readonly TimeProvider clock;
     private readonly MonitorInstruments instruments;
@@ -37,7 +39,7 @@ public sealed partial class GuestWatch
         IQmpTransport transport, Func<NodeDescription, VolumeKey?> findVolume, IExtendRequests requests, IStorageProbe storage, GrowthRule policy,
         TimeProvider clock, MonitorInstruments instruments, GuestWatchOptions? options = null)
         : this(
-            Monitor(transport, options ?? GuestWatchOptions.Default, clock), findVolume, requests, storage, policy, clock, instruments,
+            MonitorOf(transport, options ?? GuestWatchOptions.Default, clock), findVolume, requests, storage, policy, clock, instruments,
             options)
     {
     }
@@ -49,9 +51,9 @@ public sealed partial class GuestWatch
         this.options = options ?? GuestWatchOptions.Default;
         (this.storage, this.clock, this.instruments, name) = (storage, clock, instruments, monitor.Name);
         pause = new(this.options.Pauses);
-        connection = monitor;
+        (connection, this.requests, this.findVolume) = (monitor, requests, findVolume);
         connection.Changed += () => Post(static () => { });
-        disks = new(findVolume, requests, policy, clock, instruments, this.options, Post, SetThreshold, Resume);
+        disks = new(findVolume, requests, policy, clock, instruments, this.options, Post, SetThreshold, Resume, PollIfPaused);
         state = new(name, false, runStatus, connection.Trouble, 0, [], pause.Policy, false);
     }
 
@@ -115,8 +117,9 @@ public sealed partial class GuestWatch
     /// </summary>
     public IGuestSession? Session => session ?? connection as BorrowedMonitor;
 
-    private static QmpMonitor Monitor(IQmpTransport transport, GuestWatchOptions options, TimeProvider clock) =>
-        new(transport.Name, new(transport, options.Limits, options.Reconnect, clock));
+    /// <summary>Sessions over a QMP socket that only the watch uses.</summary>
+    public static IGuestMonitor MonitorOf(IQmpTransport transport, GuestWatchOptions options, TimeProvider clock) =>
+        new QmpMonitor(transport.Name, new(transport, options.Limits, options.Reconnect, clock));
 
     private void Post(Action action) => queue.Writer.TryWrite(action);
 
@@ -187,11 +190,11 @@ public sealed partial class GuestWatch
                 break;
             case GuestEvent.IoError error:
                 runChanges++;
-                if (error.PausedForSpace && !disks.NoSpace(error.Node, error.Timestamp))
-                    Poll(); // the disk may have been hotplugged since the last poll
+                ApplyError(error);
                 break;
             case GuestEvent.Resumed:
                 (runChanges, runStatus, resumeTrouble, pause) = (runChanges + 1, "running", "", pause.Interrupted());
+                causes.Resumed();
                 disks.Resumed();
                 break;
             case GuestEvent.Paused:
@@ -205,7 +208,7 @@ public sealed partial class GuestWatch
     }
 
     /// <summary>
-    /// Polls the guest's full state: on connecting, after block graph changes, and periodically in case an event was lost.
+    /// Polls the guest's state: on connecting, after block graph changes, and periodically in case an event was lost.
     /// </summary>
     private void Poll()
     {
@@ -218,13 +221,17 @@ public sealed partial class GuestWatch
         }
         polling = true;
         disks.BeginPoll();
+        var scope = schedule.Next(lastPoll, disks, hasEvents: connection is not BorrowedMonitor, Now);
+        if (causes.NeedsIoStatus)
+            scope |= PollScope.IoStatusIfPaused;
         Begin(async () =>
         {
-            var (before, began, last) = (runChanges, Now, lastPoll);
+            var (before, began, last, needsEvidence) = (runChanges, Now, lastPoll, causes.NeedsEvidence);
             try
             {
-                var polled = await current.PollAsync(last, stop);
-                return () => ApplyPoll(polled, began, before == runChanges);
+                var polled = await current.PollAsync(last, scope, stop);
+                var isStorageFull = needsEvidence && polled.RunStatus == "io-error" && await IsStorageFullAsync();
+                return () => ApplyPoll(polled, began, before == runChanges, isStorageFull);
             }
             catch (QmpCommandException refused) when (refused.ErrorClass == "CommandNotFound")
             {
@@ -241,14 +248,14 @@ public sealed partial class GuestWatch
         });
     }
 
-    private void ApplyPoll(BlockState polled, TimeSpan began, bool sameRun)
+    private void ApplyPoll(BlockState polled, TimeSpan began, bool sameRun, bool isStorageFull)
     {
         (runStatus, lastPoll) = (polled.RunStatus, polled);
         (hasPolled, pollTrouble) = (true, "");
+        disks.ApplyPoll(polled);
         // A pause or resume during the poll makes the polled pause state stale, so poll again.
-        disks.ApplyPoll(polled, sameRun);
         if (sameRun)
-            ApplyRunState(polled, began);
+            ApplyRunState(polled, began, isStorageFull);
         pollAgain |= !sameRun;
         FinishPoll(disks.NeedPolling || NeedsClosePolling ? options.UnarmedPollInterval : options.PollInterval);
     }

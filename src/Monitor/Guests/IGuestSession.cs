@@ -15,9 +15,9 @@ public interface IGuestSession
     IAsyncEnumerable<GuestEvent> EventsAsync(CancellationToken stop);
 
     /// <param name="last">The result of the previous poll; null for the first.</param>
-    ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop);
+    ValueTask<BlockState> PollAsync(BlockState? last, PollScope scope, CancellationToken stop);
 
-    Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop);
+    Task<string> RunStatusAsync(CancellationToken stop);
 
     Task<MigrationPhase> MigrationAsync(CancellationToken stop);
 

@@ -7,7 +7,7 @@ public abstract record StorageHealth
 {
     private StorageHealth() { }
 
-    /// <summary>This host may write to the volume, and its storage responds.</summary>
+    /// <summary>This host may still use the volume, and its storage responds.</summary>
     public sealed record Healthy : StorageHealth;
 
     /// <param name="Reason">Shown to the user. The storage is probed again later.</param>
@@ -19,4 +19,9 @@ public interface IStorageProbe
 {
     /// <summary>May hang for as long as the storage does, so the caller must apply a timeout.</summary>
     ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop);
+
+    /// <summary>Reports that a guest was resumed on the strength of a probe of this volume.</summary>
+    void Resumed(VolumeKey volume)
+    {
+    }
 }

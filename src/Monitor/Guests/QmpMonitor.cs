@@ -20,7 +20,7 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
     public async IAsyncEnumerable<IGuestSession> SessionsAsync([EnumeratorCancellation] CancellationToken stop)
     {
         await foreach (var opened in connection.SessionsAsync(stop))
-            yield return new Session(opened);
+            yield return new Session(opened, new());
     }
 
     private static GuestEvent? Translate(QmpEvent happened) => happened.Name switch
@@ -29,9 +29,8 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
             happened.Data.Text("node-name") ?? "", happened.Data.Number("write-threshold") ?? 0,
             happened.Data.Number("amount-exceeded") ?? 0, happened.ArrivedTimestamp),
         // werror=report and ignore do not pause the guest, so there is nothing to resume.
-        "BLOCK_IO_ERROR" => new GuestEvent.IoError(
-            happened.Data.Text("node-name") ?? "", happened.Data.Flag("nospace") && happened.Data.Text("action") == "stop",
-            happened.ArrivedTimestamp),
+        "BLOCK_IO_ERROR" when happened.Data.Text("action") == "stop" => new GuestEvent.IoError(
+            happened.Data.Text("node-name") ?? "", happened.Data.Flag("nospace"), happened.ArrivedTimestamp),
         "RESUME" => new GuestEvent.Resumed(),
         "STOP" => new GuestEvent.Paused(),
         "BLOCK_JOB_COMPLETED" or "BLOCK_JOB_CANCELLED" or "BLOCK_JOB_READY" or "DEVICE_DELETED" => new GuestEvent.DisksChanged(),
@@ -40,27 +39,28 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
         _ => null,
     };
 
-    internal sealed class Session(QmpSession qmp) : IGuestSession
+    internal sealed class Session(QmpSession qmp, NodeCache nodes) : IGuestSession
     {
-        public GuestOrders Orders => new(qmp);
+        public GuestOrders Orders { get; } = new(qmp) { Nodes = nodes };
 
         public async IAsyncEnumerable<GuestEvent> EventsAsync([EnumeratorCancellation] CancellationToken stop)
         {
             // ReadAllAsync would leave the caller's scheduler.
             while (await qmp.Events.WaitToReadAsync(stop))
-                if (qmp.Events.TryRead(out var happened) && Translate(happened) is { } known)
+            {
+                if (!qmp.Events.TryRead(out var happened))
+                    continue;
+                if (happened.Name == "DEVICE_DELETED")
+                    nodes.Clear();
+                if (Translate(happened) is { } known)
                     yield return known;
+            }
         }
 
-        public ValueTask<BlockState> PollAsync(BlockState? last, CancellationToken stop) => BlockState.QueryAsync(qmp, last, stop);
+        public async ValueTask<BlockState> PollAsync(BlockState? last, PollScope scope, CancellationToken stop) =>
+            await BlockPoll.RunAsync(Orders, scope).WaitAsync(stop);
 
-        public async Task<(string RunStatus, IReadOnlyList<DeviceStatus> Devices)> RunStateAsync(CancellationToken stop)
-        {
-            var status = qmp.ExecuteAsync("query-status", null, stop).AsTask();
-            var devices = qmp.ExecuteAsync("query-block", null, stop).AsTask();
-            await Task.WhenAll(status, devices);
-            return ((await status).Text("status") ?? "unknown", BlockState.ReadDevices(await devices));
-        }
+        public Task<string> RunStatusAsync(CancellationToken stop) => Orders.RunStatusAsync().WaitAsync(stop);
 
         public async Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
             ((await qmp.ExecuteAsync("query-migrate", null, stop)).Text("status"),

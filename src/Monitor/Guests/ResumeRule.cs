@@ -22,27 +22,36 @@ public static class ResumeRule
     /// <param name="hasSpace">Whether the volume under a device's node has space again; null if it is not in this pool.</param>
     /// <param name="storage">Whether failed requests to a device's node may be retried; null if its volume is not in this pool.</param>
     public static ResumeDecision Decide(
-        string runStatus, IReadOnlyList<DeviceStatus> devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?> storage)
+        string runStatus, IReadOnlyList<DeviceFault> faults, Func<string, bool?> hasSpace, Func<string, StorageHealth?> storage)
     {
         // "running" may be stale: QEMU sends BLOCK_IO_ERROR before it stops the vCPUs.
         if (runStatus is not ("io-error" or "running"))
             return new ResumeDecision.Leave(
                 $"its disks are ready, but the guest is '{runStatus}' for another reason; it resumes when that state clears");
-        foreach (var device in devices)
-            if ((device.IoStatus switch { "failed" => AfterError(device, storage), "nospace" => AfterFull(device, hasSpace), _ => null }) is { } reason)
+        // A device of another pool that is merely suspected must not keep the guest paused forever, if one of this pool is suspected too.
+        var suspectsOwn = faults.Any(fault => fault.Kind is FaultKind.Unknown && storage(fault.NodeName) is not null);
+        foreach (var fault in faults)
+        {
+            var reason = fault.Kind switch
+            {
+                FaultKind.NoSpace => AfterFull(fault, hasSpace),
+                FaultKind.Unknown when suspectsOwn && storage(fault.NodeName) is null => null,
+                _ => AfterError(fault, storage),
+            };
+            if (reason is not null)
                 return new ResumeDecision.Leave(reason);
-        return runStatus == "running" && devices.All(device => device.IoStatus is not ("nospace" or "failed"))
-            ? new ResumeDecision.Runs() : new ResumeDecision.Continue();
+        }
+        return runStatus == "running" && faults.Count == 0 ? new ResumeDecision.Runs() : new ResumeDecision.Continue();
     }
 
-    private static string? AfterError(DeviceStatus device, Func<string, StorageHealth?> storage) => storage(device.NodeName) switch
+    private static string? AfterError(DeviceFault device, Func<string, StorageHealth?> storage) => storage(device.NodeName) switch
     {
         null => $"device {device.Name} stopped with an I/O error and is not served by this pool; repair its storage, then resume the guest",
         StorageHealth.Broken broken => $"device {device.Name} stopped with an I/O error: {broken.Reason}",
         _ => null,
     };
 
-    private static string? AfterFull(DeviceStatus device, Func<string, bool?> hasSpace) => hasSpace(device.NodeName) switch
+    private static string? AfterFull(DeviceFault device, Func<string, bool?> hasSpace) => hasSpace(device.NodeName) switch
     {
         null => $"device {device.Name} is out of space and not served by this pool; free up space for it, then resume the guest",
         false => $"device {device.Name} is still waiting for space",

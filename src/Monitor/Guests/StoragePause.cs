@@ -60,6 +60,9 @@ public sealed record StoragePause(PausePolicy Policy)
     /// <summary>Restarts the timing of the pause, because the guest was resumed or the monitor connection was lost.</summary>
     public StoragePause Interrupted() => this with { PausedAt = null };
 
+    /// <summary>Restarts the kill timeout, because the storage works and the guest may merely be waiting for space.</summary>
+    public StoragePause Spared(TimeSpan now) => this with { RanAt = now, PausedAt = now };
+
     /// <param name="sent">The time just before the resume command was sent; the guest ran after it.</param>
     public StoragePause Continued(TimeSpan sent) => this with { RanAt = sent, PausedAt = null, Tries = Tries + 1, TriedAt = sent };
 
@@ -75,7 +78,7 @@ public sealed record StoragePause(PausePolicy Policy)
                 return new PauseDecision.Kill(now - paused);
             if (RanAt is not { } ran || now - ran >= Policy.KillAfter)
                 return new PauseDecision.Hold($"it may have been paused for {Policy.KillAfter.TotalSeconds:0} s and restarted on another "
-                    + $"host; it will be killed in {(paused + Policy.KillAfter - now).TotalSeconds:0} s");
+                    + $"host; its kill timeout expires in {(paused + Policy.KillAfter - now).TotalSeconds:0} s");
         }
         return Tries > 0 && now - TriedAt < TryAgain.After(Tries)
             ? new PauseDecision.Hold($"it was resumed {Tries} times and paused again each time; "

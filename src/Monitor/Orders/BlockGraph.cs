@@ -30,10 +30,13 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
     /// <param name="links">
     /// The reply to <c>x-debug-query-block-graph</c>, the only query that names the backing node of a node that only an export uses.
     /// </param>
+    /// <param name="devices">The reply to <c>query-blockstats</c>.</param>
     public static BlockGraph Read(JsonElement nodes, JsonElement links, JsonElement devices, JsonElement exports)
     {
-        var byName = nodes.Items().ToLookup(node => node.Text("node-name") ?? "");
         var names = (links.Member("nodes") ?? default).Items().Where(node => node.Text("type") == "block-driver").ToLookup(node => node.Number("id"), node => node.Text("name"));
+        // The descriptions may be older than the links, and include deleted nodes.
+        var existing = names.SelectMany(name => name).ToHashSet();
+        var byName = nodes.Items().Where(node => existing.Contains(node.Text("node-name"))).ToLookup(node => node.Text("node-name") ?? "");
         var edges = (links.Member("edges") ?? default).Items()
             .ToLookup(edge => (names[edge.Number("parent")].FirstOrDefault(), edge.Text("name")), edge => names[edge.Number("child")].FirstOrDefault());
         string? Child(string node, string role) => edges[(node, role)].FirstOrDefault();
@@ -54,7 +57,7 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
                 .Where(node => IsFormat(node) || (Child(node, "backing") ?? Child(node, "file")) is null).Select(Image),
         ]);
 
-        var roots = devices.Items().Select(device => device.Member("inserted")?.Text("node-name")).Concat(exports.Items().Select(export => export.Text("node-name")));
+        var roots = devices.Items().Select(device => device.Text("node-name")).Concat(exports.Items().Select(export => export.Text("node-name")));
         return new(
             [.. roots.OfType<string>().Distinct().Select(Chain).Where(chain => chain.Images.Count > 0)], [.. byName.Select(node => node.Key).Where(IsFormat).Select(Image)],
             byName.Select(node => node.Key).ToHashSet(), [.. exports.Items().Select(export => export.Text("id") ?? "")],

@@ -27,6 +27,9 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
         DefaultIgnoreCondition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingNull,
     };
 
+    /// <summary>The node descriptions that the watch and the live tasks of one session share.</summary>
+    public NodeCache Nodes { get; init; } = new();
+
     /// <param name="arguments">
     /// An object whose property names are converted to QMP's style: <c>NodeName</c> becomes <c>node-name</c>.
     /// </param>
@@ -74,10 +77,23 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
             job.Text("device") ?? "", job.Text("type") ?? "", job.Text("status") ?? "", job.Text("io-status") ?? "ok", job.Number("offset") ?? 0, job.Number("len") ?? 0, job.Text("error"), job.Flag("busy"))),
     ];
 
-    /// <returns>Null while a stream job exists, because the query could crash QEMU; see <see cref="Guests.BlockState"/>.</returns>
-    public async Task<BlockGraph?> GraphAsync() => (await JobsAsync()).Any(job => job.Type == "stream") ? null : BlockGraph.Read(
-        await RunAsync("query-named-block-nodes", new { Flat = true }), await RunAsync("x-debug-query-block-graph"),
-        await RunAsync("query-block"), await RunAsync("query-block-exports"));
+    /// <summary>Reads the graph with current sizes and bitmaps. On a long chain, this stalls the guest for seconds.</summary>
+    /// <returns>Null while a stream job exists, because the query could crash QEMU; see <see cref="Guests.BlockPoll"/>.</returns>
+    public Task<BlockGraph?> GraphAsync() => ReadGraphAsync(mustRead: true);
+
+    /// <summary>Reads which images are open and how they are chained. Their sizes and bitmaps may be outdated.</summary>
+    /// <inheritdoc cref="GraphAsync" path="/returns"/>
+    public Task<BlockGraph?> LayoutAsync() => ReadGraphAsync(mustRead: false);
+
+    private async Task<BlockGraph?> ReadGraphAsync(bool mustRead)
+    {
+        if ((await JobsAsync()).Any(job => job.Type == "stream"))
+            return null;
+        var (nodes, _) = await Nodes.GetAsync(this, mustRead);
+        return BlockGraph.Read(
+            nodes.Reply, await RunAsync("x-debug-query-block-graph"), await RunAsync("query-blockstats"),
+            await RunAsync("query-block-exports"));
+    }
 
     /// <summary>Flushes QEMU's cache of an image. This uses the human monitor, because QMP has no such command.</summary>
     /// <remarks>In QEMU 7.2, "flush" fails silently. "reopen" without options also flushes, and does report a failure.</remarks>

@@ -13,7 +13,7 @@ public abstract record DiskInput
     /// <param name="EndBytes">Where the write ends: threshold plus the amount it is exceeded by.</param>
     public sealed record ThresholdPassed(long EndBytes) : DiskInput;
 
-    /// <summary>BLOCK_IO_ERROR with nospace that stopped the guest, or an io-status of nospace found later.</summary>
+    /// <summary>The guest is paused because a write to this disk failed for lack of space.</summary>
     public sealed record NoSpace : DiskInput;
 
     /// <summary>The guest was resumed, by the watch or by another client.</summary>
@@ -36,11 +36,11 @@ public abstract record DiskInput
     public sealed record ThresholdFailed(string Reason) : DiskInput;
 
     /// <summary>The result of a periodic poll.</summary>
-    /// <param name="HighestBytes">wr_highest_offset of the node: 0 until something was written since it was opened.</param>
+    /// <param name="HighestBytes">wr_highest_offset of the node: 0 until something was written; null if it was not read.</param>
     /// <param name="ArmedBytes">
     /// The node's threshold in QEMU, or 0 for none; null if it is unknown, or was set or fired during the poll.
     /// </param>
-    public sealed record Polled(long HighestBytes, long? ArmedBytes) : DiskInput;
+    public sealed record Polled(long? HighestBytes, long? ArmedBytes) : DiskInput;
 
     /// <summary>The session ended, or the node is gone.</summary>
     public sealed record Detached(string Reason) : DiskInput;

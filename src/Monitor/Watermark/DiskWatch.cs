@@ -18,6 +18,9 @@ public sealed record DiskWatch
 {
     private enum Ask { None, Open, Waiting }
 
+    private const string FullBelow =
+        "a write failed for lack of space although the volume has room; if this persists, free up space on the storage array";
+
     private readonly GrowthRule policy;
     private readonly long implausibleBytes;
 
@@ -113,6 +116,9 @@ public sealed record DiskWatch
 
     private bool ResumeAsked { get; init; }
 
+    /// <summary>A backoff delay has elapsed since the guest was paused.</summary>
+    private bool HasWaited { get; init; }
+
     public DiskStep Step(DiskInput input) => input switch
     {
         DiskInput.Attached attached => Attach(attached).Decide(),
@@ -127,7 +133,7 @@ public sealed record DiskWatch
             : Refuse($"the SPM reported {answer.AllocatedBytes} bytes, but the volume already had {AllocatedAtAskBytes}"),
         DiskInput.Refused refused when IsOpen(refused.Request) => Refuse(refused.Reason),
         DiskInput.RetryDue due when due.Request == LastRequest && Request is Ask.Waiting =>
-            (this with { Request = Ask.None, Trouble = "" }).Decide(),
+            (this with { Request = Ask.None, Trouble = "", HasWaited = true }).Decide(),
         DiskInput.Grew grew when grew.AllocatedBytes > AllocatedBytes => Grow(grew.AllocatedBytes).Decide(),
         DiskInput.ThresholdSet set when SettingBytes == set.OffsetBytes => (this with
         {
@@ -162,6 +168,7 @@ public sealed record DiskWatch
     {
         Paused = true,
         ResumeAsked = false,
+        HasWaited = false,
         // At the maximum size, no extend will end the pause, but the failed write may predate the last extend. Allow one resume without
         // growth per size, so that such a guest does not stay paused forever.
         PausedAtBytes = IsFull && TriedFullAtBytes != AllocatedBytes ? AllocatedBytes - 1 : AllocatedBytes,
@@ -185,7 +192,7 @@ public sealed record DiskWatch
 
     private DiskWatch ApplyPoll(DiskInput.Polled polled) => this with
     {
-        HighestBytes = Math.Max(HighestBytes, polled.HighestBytes),
+        HighestBytes = Math.Max(HighestBytes, polled.HighestBytes ?? 0),
         ThresholdBytes = polled.ArmedBytes is { } armed && SettingBytes is null ? armed > 0 ? armed : null : ThresholdBytes,
         Trouble = Request is Ask.Waiting ? Trouble : "", // retry a threshold that QEMU refused
         ResumeAsked = false, // retry a resume that was not possible earlier
@@ -204,7 +211,16 @@ public sealed record DiskWatch
         var next = this with { IsFull = wanted is null, IsImplausible = implausible, WantedBytes = wanted };
         List<DiskEffect> effects = [];
 
-        var shouldGrow = wanted is not null && !implausible && (HighestBytes > wanted || !HasSpace);
+        var mayGrow = wanted is not null && !implausible;
+        var shouldGrow = mayGrow && (HighestBytes > wanted || !HasSpace && decision.GrowsAlone);
+        // No write came near the end, so an extend would not help: the volume has grown since the error, or the storage under it is full.
+        // Let the guest retry after a delay.
+        if (mayGrow && !shouldGrow && !HasSpace && Request is Ask.None)
+        {
+            if (!HasWaited)
+                return (next with { LastRequest = LastRequest + 1 }).Refuse(FullBelow);
+            next = next with { PausedAtBytes = AllocatedBytes - 1 };
+        }
         if (shouldGrow && Request is Ask.None && decision.TargetBytes > AllocatedBytes)
         {
             next = next with { Request = Ask.Open, LastRequest = LastRequest + 1, AllocatedAtAskBytes = AllocatedBytes };

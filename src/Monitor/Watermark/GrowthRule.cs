@@ -16,7 +16,8 @@ public readonly record struct GrowthInput(
 /// <param name="ThresholdBytes">
 /// A write that ends beyond this offset triggers an extend. Null at the maximum size, where the event would fire repeatedly to no purpose.
 /// </param>
-public readonly record struct GrowthDecision(long TargetBytes, long? ThresholdBytes);
+/// <param name="GrowsAlone">The volume has no allocated end, as with a file, so any write can run out of space.</param>
+public readonly record struct GrowthDecision(long TargetBytes, long? ThresholdBytes, bool GrowsAlone = false);
 
 /// <summary>How far and how early a volume grows. Pure: same input, same decision.</summary>
 public delegate GrowthDecision GrowthRule(GrowthInput input);

@@ -12,6 +12,9 @@ public interface IExtendRequests
 
     /// <returns>Null when the volume is not active on this host.</returns>
     ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop);
+
+    /// <summary>Whether the file system or thin pool under volumes that grow by themselves is full. False for any other storage.</summary>
+    ValueTask<bool> IsStorageFullAsync(CancellationToken stop) => new(false);
 }
 
 public abstract record ExtendAnswer

@@ -94,10 +94,18 @@ public sealed class StorageProbeTests
     }
 
     [Fact]
-    public async Task A_volume_active_for_reading_or_of_another_domain_or_not_at_all_continues_nobody()
+    public async Task A_volume_active_for_reading_is_healthy_only_while_its_entry_exists()
     {
         var (host, volume) = await ActiveAsync(readOnly: true);
-        Assert.Contains("not marked as active for writing", await WhyAsync(host, volume), StringComparison.Ordinal);
+        Assert.IsType<StorageHealth.Healthy>(await ProbeAsync(host, volume));
+        await host.Maps.SetAsync(host.Activator.Find(volume)!.Slot, ActivationMode.Inactive, host.Membership.Generation);
+        Assert.Contains("not marked as active for reading", await WhyAsync(host, volume), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_volume_of_another_domain_or_not_active_at_all_continues_nobody()
+    {
+        var (host, volume) = await ActiveAsync();
         Assert.Contains("no longer active on this host", await WhyAsync(host, Guid.NewGuid()), StringComparison.Ordinal);
         var elsewhere = await host.Probe.ProbeAsync(new VolumeKey(Guid.NewGuid(), volume), CancellationToken.None);
         Assert.IsType<StorageHealth.Broken>(elsewhere);

@@ -1,5 +1,4 @@
 using OvirtSpm.Interop.Qemu;
-using OvirtSpm.Monitor.Guests;
 
 namespace OvirtSpm.Interop.Guest;
 
@@ -32,12 +31,12 @@ public sealed class StreamJobTests : IDisposable
         while (await qemu.Control.Events.ReadAsync() is not { Name: "JOB_STATUS_CHANGE" } happened || happened.Data.GetProperty("status").GetString() != "concluded")
         {
         }
-        var look = await BlockState.QueryAsync(qemu.Control, null, default);
+        var look = await qemu.PollAsync();
         Assert.Equal("running", look.RunStatus);
         Assert.Empty(look.Nodes); // no device has one
 
         await qemu.ExecuteAsync("job-dismiss", """{"id":"pull"}""");
-        Assert.Contains("p", (await BlockState.QueryAsync(qemu.Control, look, default)).Nodes);
+        Assert.Contains("p", (await qemu.PollAsync()).Nodes);
         Assert.Equal((true, 1L), (run.Watch.State.Connected, run.Watch.State.Sessions));
     }
 }

@@ -51,7 +51,7 @@ public sealed class QemuMonitorTests : IDisposable
             "-blockdev", $$"""{"driver":"nbd","node-name":"p","server":{"type":"unix","path":"{{socket}}"},"export":"v","open-timeout":10}""",
             "-blockdev", """{"driver":"qcow2","node-name":"f","file":"p"}""");
 
-        var look = await BlockState.QueryAsync(qemu.Control, null, default);
+        var look = await qemu.PollAsync();
         Assert.Equal(socket, look.Nodes["p"].NbdSocketPath);
         Assert.Null(look.Nodes["f"].NbdSocketPath);
         Assert.Equal("p", BlockState.Bottom(look.Below, "f"));
@@ -60,7 +60,7 @@ public sealed class QemuMonitorTests : IDisposable
         await qemu.ExecuteAsync("block-set-write-threshold", $$"""{"node-name": "p", "write-threshold": {{2 * MiB}}}""");
         await WriteAsync(qemu, "0 1M");
         Assert.False(qemu.Control.Events.TryRead(out _));
-        Assert.Equal(2 * MiB, (await BlockState.QueryAsync(qemu.Control, null, default)).Nodes["p"].WriteThresholdBytes);
+        Assert.Equal(2 * MiB, (await qemu.PollAsync()).Nodes["p"].WriteThresholdBytes);
 
         await WriteAsync(qemu, "1M 3M");
         await WriteAsync(qemu, "4M 1M");
@@ -69,7 +69,7 @@ public sealed class QemuMonitorTests : IDisposable
         var end = fired.Data.GetProperty("write-threshold").GetInt64() + fired.Data.GetProperty("amount-exceeded").GetInt64();
         Assert.False(qemu.Control.Events.TryRead(out _));
 
-        look = await BlockState.QueryAsync(qemu.Control, null, default);
+        look = await qemu.PollAsync();
         Assert.Equal(0, look.Nodes["p"].WriteThresholdBytes);
         Assert.InRange(look.HighestBytes["p"], end, 8 * MiB);
         Assert.True(look.HighestBytes["p"] > look.HighestBytes["f"]); // qcow2's own tables come on top: the guest's offsets would be too low
@@ -93,7 +93,7 @@ public sealed class QemuMonitorTests : IDisposable
         await using var ending = new Ending(() => QemuTool.EndAsync(writer));
         await disk.FirstHeld.WaitAsync(Hang.Limit);
 
-        Assert.Equal("running", (await BlockState.QueryAsync(qemu.Control, null, default)).RunStatus);
+        Assert.Equal("running", (await qemu.PollAsync()).RunStatus);
         await qemu.ExecuteAsync("block-set-write-threshold", $$"""{"node-name": "p", "write-threshold": {{64 * MiB}}}""");
         Assert.False(writer.HasExited, "the write did not wait for its space");
         disk.Grow(64 * MiB);
@@ -116,7 +116,7 @@ public sealed class QemuMonitorTests : IDisposable
         Assert.True(writer.ExitCode == 0, await writer.StandardError.ReadToEndAsync());
         await run.UntilQuietAsync();
 
-        var look = await BlockState.QueryAsync(qemu.Control, null, default);
+        var look = await qemu.PollAsync();
         Assert.Equal(run.Disk.ThresholdBytes, look.Nodes["p"].WriteThresholdBytes);
         Assert.InRange(look.HighestBytes["p"], 400 * MiB, disk.AllocatedBytes);
         Assert.InRange(disk.Extends, 20, 60);
@@ -141,7 +141,7 @@ public sealed class QemuMonitorTests : IDisposable
         await using var again = await QemuProcess.StartAsync(folder, ["-machine", "none", .. Chain(disk)]);
         await run.UntilQuietAsync();
         Assert.Equal(2, run.Watch.State.Sessions);
-        Assert.Equal(run.Disk.ThresholdBytes, (await BlockState.QueryAsync(again.Control, null, default)).Nodes["p"].WriteThresholdBytes);
+        Assert.Equal(run.Disk.ThresholdBytes, (await again.PollAsync()).Nodes["p"].WriteThresholdBytes);
         var writer = await WriterAsync(again, "0 12M");
         await using var ending = new Ending(() => QemuTool.EndAsync(writer));
         await run.UntilAsync(state => state.Disks[0].Extends > 0, "extended");

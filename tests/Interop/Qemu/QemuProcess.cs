@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using OvirtSpm.Monitor;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Interop.Qemu;
@@ -48,6 +49,8 @@ internal sealed class QemuProcess : IAsyncDisposable
         }, default);
 
     /// <summary>SIGKILL, as a crash would.</summary>
+    public Task<BlockState> PollAsync() => BlockPoll.RunAsync(new(Control), PollScope.Images | PollScope.IoStatus);
+
     public async Task KillAsync()
     {
         process.Kill(entireProcessTree: true);

@@ -13,9 +13,14 @@ internal sealed class ExtendDouble : IExtendRequests
 
     public List<long> Asked { get; } = [];
 
+    /// <summary>The volumes are files, and their file system is full.</summary>
+    public bool IsStorageFull { get; set; }
+
     public bool Hold { get; set; }
 
     public string? Refusal { get; set; }
+
+    public Action<VolumeKey> OnAsk { get; set; } = _ => { };
 
     /// <summary>Told when a volume is larger, before the answer goes out: the device grows first.</summary>
     public Action<VolumeKey, long> Grown { get; set; } = (_, _) => { };
@@ -23,6 +28,7 @@ internal sealed class ExtendDouble : IExtendRequests
     public ValueTask<ExtendAnswer> AskAsync(VolumeKey volume, long absoluteBytes, CancellationToken stop)
     {
         Asked.Add(absoluteBytes);
+        OnAsk(volume);
         if (Refusal is { } reason)
             return new(new ExtendAnswer.Refused(reason));
         if (!Hold)
@@ -34,6 +40,8 @@ internal sealed class ExtendDouble : IExtendRequests
 
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         new(Allocated.TryGetValue(volume, out var bytes) ? new VolumeSizes(bytes, MaximumBytes) : null);
+
+    public ValueTask<bool> IsStorageFullAsync(CancellationToken stop) => new(IsStorageFull);
 
     public void AnswerAll()
     {

@@ -4,6 +4,7 @@ using OvirtSpm.Monitor.Qmp;
 namespace OvirtSpm.Monitor.Tests.Doubles;
 
 /// <summary>A guest with disks behind a QMP double: one-shot thresholds, ENOSPC pauses, cont. Behaves as QEMU 7.2 was seen to.</summary>
+/// <remarks>A device keeps the io-status of its first error. Only one defined with -drive has it reset by cont.</remarks>
 internal sealed class GuestDouble
 {
     private readonly List<Disk> disks = [];
@@ -19,6 +20,9 @@ internal sealed class GuestDouble
 
     /// <summary>What <c>query-jobs</c> lists.</summary>
     public string Jobs { get; set; } = "[]";
+
+    /// <summary>False for a monitor that is connected only for each request, and so receives no events.</summary>
+    public bool SendsEvents { get; set; } = true;
 
     /// <summary>Commands QEMU leaves unanswered for now.</summary>
     public HashSet<string> Silent { get; } = [];
@@ -38,15 +42,26 @@ internal sealed class GuestDouble
     /// <summary>The guest writes up to an offset; QEMU reports, fails and stops as it does.</summary>
     public void Write(Disk disk, long end)
     {
+        disk.HighestBytes = Math.Max(disk.HighestBytes, end);
         if (disk.ThresholdBytes > 0 && end > disk.ThresholdBytes)
         {
             var threshold = disk.ThresholdBytes;
             disk.ThresholdBytes = 0;
-            Server.Event("BLOCK_WRITE_THRESHOLD",
+            Emit("BLOCK_WRITE_THRESHOLD",
                 $$"""{"node-name": "{{disk.Node}}", "write-threshold": {{threshold}}, "amount-exceeded": {{end - threshold}}}""");
         }
         disk.WaitingEnd = end;
         Settle(disk);
+    }
+
+    /// <summary>Resumes the guest, which retries its failed requests.</summary>
+    public void Continue()
+    {
+        Status = "running";
+        foreach (var disk in disks.Where(disk => disk.IsDrive))
+            disk.IoStatus = "ok";
+        Emit("RESUME", "{}");
+        disks.ForEach(Settle);
     }
 
     /// <summary>A new process: thresholds and counters are gone, the volumes are not.</summary>
@@ -60,24 +75,44 @@ internal sealed class GuestDouble
 
     public void IoError(Disk disk, bool nospace, string action = "stop")
     {
-        disk.IoStatus = nospace ? "nospace" : "failed";
-        Server.Event("BLOCK_IO_ERROR",
+        if (action == "stop" && disk.IoStatus == "ok")
+            disk.IoStatus = nospace ? "nospace" : "failed";
+        Emit("BLOCK_IO_ERROR",
             $$"""{"device": "", "nospace": {{(nospace ? "true" : "false")}}, "node-name": "{{disk.Name}}", "reason": "x", "operation": "write", "action": "{{action}}"}""");
-        if (action != "stop")
+        if (action != "stop" || Status != "running")
             return;
         Status = "io-error";
-        Server.Event("STOP", "{}");
+        Emit("STOP", "{}");
     }
 
-    private void Settle(Disk disk)
+    /// <summary>Issues the disk's pending request, which pauses the guest if it fails.</summary>
+    public void Settle(Disk disk)
     {
-        if (disk.WaitingEnd > disk.AllocatedBytes)
+        if (disk.Fails)
+            IoError(disk, nospace: false);
+        else if (disk.IsOutOfSpace)
+            IoError(disk, nospace: true);
+    }
+
+    private void Emit(string name, string data)
+    {
+        if (SendsEvents)
+            Server.Event(name, data);
+    }
+
+    private string Links()
+    {
+        var links = disks.SelectMany(disk => disk.Images.Select((image, depth) => (image, IsWritten: depth == 0 && !disk.ReadOnly)))
+            .ToList();
+        return JsonSerializer.Serialize(new
         {
-            if (disk.IoStatus == "ok")
-                IoError(disk, nospace: true);
-            return;
-        }
-        disk.HighestBytes = Math.Max(disk.HighestBytes, disk.WaitingEnd);
+            nodes = links.SelectMany(link => new[] { link.image, $"{link.image}-nbd" })
+                .Select((name, id) => new { id, name, type = "block-driver" }),
+            edges = links.Select((link, at) => new
+            {
+                name = "file", parent = 2 * at, child = 2 * at + 1, perm = new[] { link.IsWritten ? "write" : "consistent-read" },
+            }),
+        });
     }
 
     private string? Answer(string command, JsonElement arguments)
@@ -95,6 +130,12 @@ internal sealed class GuestDouble
                 return null;
             case "query-named-block-nodes":
                 return "[" + string.Join(',', disks.Select(disk => disk.Describe())) + "]";
+            case "x-debug-query-block-graph":
+                return Links();
+            case "query-block-jobs" or "query-block-exports":
+                return "[]";
+            case "query-blockstats" when arguments.ValueKind is JsonValueKind.Undefined:
+                return "[" + string.Join(',', disks.Select(disk => disk.DeviceStatistics())) + "]";
             case "query-blockstats":
                 return "[" + string.Join(',', disks.Select(disk => disk.Statistics())) + "]";
             case "query-block":
@@ -111,10 +152,7 @@ internal sealed class GuestDouble
                 return "{}";
             case "cont":
                 Acts.Add("cont");
-                Status = "running";
-                disks.ForEach(disk => disk.IoStatus = "ok");
-                Server.Event("RESUME", "{}");
-                disks.ForEach(Settle);
+                Continue();
                 return "{}";
             case "quit":
                 Acts.Add("quit");
@@ -144,17 +182,42 @@ internal sealed class GuestDouble
 
         public bool RefusesThresholds { get; set; }
 
-        private string File => $"nbd+unix:///v?socket={socketPath}";
+        public bool ReadOnly { get; set; }
 
-        public string Describe() =>
-            $$"""{"node-name": "{{name}}", "drv": "qcow2", "ro": false, "write_threshold": 0, "file": "{{File}}"},"""
-            + $$"""{"node-name": "{{Node}}", "drv": "nbd", "ro": false, "write_threshold": {{ThresholdBytes}}, "file": "{{File}}"}""";
+        /// <summary>The device was defined with -drive, not -blockdev.</summary>
+        public bool IsDrive { get; set; }
 
-        public string Statistics() =>
-            $$"""{"node-name": "{{Node}}", "stats": {"wr_highest_offset": {{HighestBytes}}} },"""
-            + $$"""{"node-name": "{{name}}", "stats": {"wr_highest_offset": {{HighestBytes}}}, "parent": {"node-name": "{{Node}}", "stats": {} } }""";
+        /// <summary>The pending request fails with EIO.</summary>
+        public bool Fails { get; set; }
+
+        /// <summary>The pending write fails with ENOSPC wherever it goes, as on a full file system or storage array.</summary>
+        public bool IsFullBelow { get; set; }
+
+        public bool IsOutOfSpace => IsFullBelow || WaitingEnd > AllocatedBytes;
+
+        public int Layers { get; set; } = 1;
+
+        /// <summary>The format nodes, top first.</summary>
+        public IEnumerable<string> Images => Enumerable.Range(1, Layers - 1).Select(depth => $"{name}.{depth}").Prepend(name);
+
+        private string Identity => $$""" "device": "{{(IsDrive ? name : "")}}", "qdev": "/machine/{{name}}" """;
+
+        public string Describe() => string.Join(',', Images.Select(image =>
+            $$"""{"node-name": "{{image}}", "drv": "qcow2", "write_threshold": 0, {{Access(image)}} },"""
+            + $$"""{"node-name": "{{image}}-nbd", "drv": "nbd", "write_threshold": {{ThresholdBytes}}, {{Access(image)}} }"""));
+
+        public string Statistics() => string.Join(',', Images.Select(image =>
+            $$"""{"node-name": "{{image}}-nbd", "stats": {"wr_highest_offset": {{HighestBytes}}} },"""
+            + $$"""{"node-name": "{{image}}", "stats": {"wr_highest_offset": 0}, "parent": {"node-name": "{{image}}-nbd"} }"""));
+
+        public string DeviceStatistics() => $"{{{Identity}, "
+            + string.Join(""", "backing": {""", Images.Select(image => $"\"node-name\": \"{image}\"")) + new string('}', Layers);
 
         public string Device() =>
-            $$"""{"device": "", "qdev": "/machine/{{name}}", "io-status": "{{IoStatus}}", "inserted": {"node-name": "{{name}}", "file": "{{File}}", "ro": false} }""";
+            $$"""{ {{Identity}}, "io-status": "{{IoStatus}}", "inserted": {"node-name": "{{name}}", {{Access(name)}} } }""";
+
+        private string Access(string image) => image == name
+            ? $$""" "ro": {{(ReadOnly ? "true" : "false")}}, "file": "nbd+unix:///v?socket={{socketPath}}" """
+            : $$""" "ro": true, "file": "nbd+unix:///v?socket=/layers/{{image}}" """;
     }
 }

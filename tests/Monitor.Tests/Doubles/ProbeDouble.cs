@@ -11,12 +11,12 @@ internal sealed class ProbeDouble : IStorageProbe
 
     public List<VolumeKey> Asked { get; } = [];
 
-    public Action OnAsk { get; set; } = () => { };
+    public Action<VolumeKey> OnAsk { get; set; } = _ => { };
 
     public ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
         Asked.Add(volume);
-        OnAsk();
+        OnAsk(volume);
         return Verdict is { } verdict ? new(verdict) : new(new TaskCompletionSource<StorageHealth>().Task);
     }
 }

@@ -8,7 +8,7 @@ namespace OvirtSpm.Monitor.Tests.Guests;
 
 public class BlockLookTests
 {
-    private static readonly string[] Replies = [.. new[] { "nodes", "stats", "devices", "status" }.Select(Fixture)];
+    private static readonly string[] Replies = [.. new[] { "nodes", "stats", "devices", "status", "drives" }.Select(Fixture)];
 
     [Fact]
     public void Reads_what_a_real_QEMU_printed()
@@ -27,7 +27,7 @@ public class BlockLookTests
         Assert.Equal("unknown", BlockState.Bottom(look.Below, "unknown"));
         Assert.Equal(1 << 20, look.Devices[0].VirtualBytes);
         Assert.Contains(
-            new DeviceStatus("/machine/peripheral/disk0/virtio-backend", "vol1", "failed", "nbd+unix:///vol1?socket=/run/nbd.sock", false),
+            new DeviceStatus("/machine/peripheral/disk0/virtio-backend", "vol1") { IoStatus = "failed" },
             look.Devices.Select(device => device with { VirtualBytes = 0 }));
     }
 
@@ -67,7 +67,7 @@ public class BlockLookTests
     [InlineData("""[{"node-name": "n", "stats": {"wr_highest_offset": 1e400}, "parent": {"node-name": "\ud800"}, "write_threshold": -1}]""")]
     public void Replies_of_another_shape_are_read_as_nothing(string reply)
     {
-        var look = Read([reply, reply, reply, reply]);
+        var look = Read([reply, reply, reply, reply, reply]);
         Assert.Equal("unknown", look.RunStatus);
         Assert.Empty(look.HighestBytes);
         Assert.Empty(look.Below);
@@ -75,7 +75,7 @@ public class BlockLookTests
 
     [Fact]
     public void Never_throws_on_replies_with_some_bytes_changed() => Holds.ForAll(
-        from reply in Gen.Choose(0, 3)
+        from reply in Gen.Choose(0, 4)
         from changes in Gen.Choose(0, 10_000).SelectMany(at => Gen.Choose(32, 126).Select(value => (at, value))).ArrayOf().Resize(8)
         select (reply, changes),
         sample =>
@@ -99,7 +99,7 @@ public class BlockLookTests
     private static BlockState Read(string[] replies)
     {
         var elements = replies.Select(reply => JsonDocument.Parse(reply).RootElement).ToArray();
-        return BlockState.Read(elements[0], elements[1], elements[2], elements[3]);
+        return BlockPoll.WithDevices(BlockPoll.Read(new(elements[0]), isCurrent: true, elements[1], elements[4], elements[3]), elements[2]);
     }
 
     private static string Fixture(string name) =>

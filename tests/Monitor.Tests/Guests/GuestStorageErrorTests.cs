@@ -83,12 +83,12 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     public void What_was_found_of_the_storage_long_ago_does_not_count()
     {
         storage.Verdict = new StorageHealth.Healthy();
-        storage.OnAsk = () => guest.Silent.Add("query-block");
+        storage.OnAsk = _ => guest.Silent.Add("query-status");
         guest.IoError(disk, nospace: false);
         var asked = guest.Server.LastId;
-        storage.OnAsk = () => { };
+        storage.OnAsk = _ => { };
         Pass(11);
-        guest.Server.Send($$"""{"return": [{{disk.Device()}}], "id": {{asked}}}""");
+        guest.Server.Send($$"""{"return": {"status": "io-error"}, "id": {{asked}}}""");
         Assert.Empty(guest.Acts);
         Assert.Contains("checked again shortly", watch.State.Detail);
         guest.Silent.Clear();
@@ -158,9 +158,11 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Assert.Empty(guest.Acts);
     }
 
-    /// Nobody knows how long it has stood, and with this policy it may run elsewhere by now.
-    [Fact]
-    public void To_be_killed_and_found_standing_it_is_not_continued()
+    /// Nobody knows how long it has stood, and with this policy it may run elsewhere by now. But it may also have waited for space.
+    [Theory]
+    [InlineData(true, "quit")]
+    [InlineData(false, "cont")]
+    public void To_be_killed_and_found_paused_it_is_killed_only_if_its_storage_is_broken(bool isBroken, string act)
     {
         watch.Use(Kill);
         guest.Server.Listening = false;
@@ -168,12 +170,12 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         Pass(100);
         guest.IoError(disk, nospace: false);
         guest.Server.Listening = true;
-        storage.Verdict = new StorageHealth.Healthy();
+        storage.Verdict = isBroken ? storage.Verdict : new StorageHealth.Healthy();
         Pass(60);
         Assert.Empty(guest.Acts);
         Assert.Contains("may have been paused for 80 s", watch.State.Detail);
         Pass(30);
-        Assert.Equal(["quit"], guest.Acts);
+        Assert.Equal([act], guest.Acts);
     }
 
     [Fact]

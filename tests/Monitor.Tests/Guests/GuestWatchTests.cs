@@ -132,8 +132,7 @@ public sealed class GuestWatchTests : IDisposable
         Start(200, 200);
         spm.Hold = true;
         guest.Write(disks[0], 230);
-        guest.IoError(disks[1], nospace: true);
-        disks[1].WaitingEnd = 230;
+        guest.Write(disks[1], 230);
         spm.Hold = false;
         watch.VolumeGrew(Key(0), 300);
         disks[0].AllocatedBytes = 300;
@@ -172,7 +171,7 @@ public sealed class GuestWatchTests : IDisposable
     public void A_pause_from_before_we_came_is_found_and_ended()
     {
         var disk = AddDisk(200);
-        disk.WaitingEnd = 230;
+        disk.WaitingEnd = disk.HighestBytes = 230;
         (disk.IoStatus, guest.Status) = ("nospace", "io-error");
         Start();
         Assert.Equal([300], spm.Asked);
@@ -261,7 +260,26 @@ public sealed class GuestWatchTests : IDisposable
         Start(200, 200);
         guest.Server.Commands.Clear();
         clock.Advance(TimeSpan.FromMinutes(10));
-        Assert.Equal(20 * 5, guest.Server.Commands.Count);
+        Assert.Equal(20 * 6, guest.Server.Commands.Count);
+    }
+
+    [Theory]
+    [InlineData(30, 10)]
+    [InlineData(200, 0)]
+    public void A_long_chain_is_described_rarely_and_after_a_change(int layers, int times)
+    {
+        AddDisk(200).Layers = layers;
+        Start();
+        guest.Server.Commands.Clear();
+        guest.Write(disks[0], 230);
+        clock.Advance(TimeSpan.FromMinutes(10) + TimeSpan.FromSeconds(5));
+        Assert.Equal((times, "running"), (guest.Server.Commands.Count(name => name == "query-named-block-nodes"), guest.Status));
+        Assert.DoesNotContain("query-block", guest.Server.Commands);
+
+        AddDisk(500);
+        guest.Remove(disks[0]);
+        watch.PollNow();
+        Assert.Equal([DiskPhase.Lost, DiskPhase.Quiet], watch.State.Disks.Select(disk => disk.Phase));
     }
 
     [Fact]
@@ -300,8 +318,7 @@ public sealed class GuestWatchTests : IDisposable
     {
         Start(200);
         var disk = AddDisk(200);
-        disk.WaitingEnd = 230;
-        guest.IoError(disk, nospace: true);
+        guest.Write(disk, 230);
         Assert.Equal("running", guest.Status);
         Assert.Equal(230, disk.HighestBytes);
     }

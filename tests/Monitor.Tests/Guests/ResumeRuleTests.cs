@@ -4,13 +4,15 @@ namespace OvirtSpm.Monitor.Tests.Guests;
 
 public class ResumeRuleTests
 {
-    private static readonly DeviceStatus Ours = new("vda", "ours", "nospace"), Other = new("vdb", "other", "nospace"), Sick = new("vdc", "sick", "failed");
+    private static readonly DeviceFault Ours = new("vda", "ours", FaultKind.NoSpace), Other = new("vdb", "other", FaultKind.NoSpace);
+
+    private static readonly DeviceFault Sick = new("vdc", "sick", FaultKind.Failed);
 
     private static readonly StorageHealth Broken = new StorageHealth.Broken("the path is gone");
 
     [Fact]
     public void Goes_on_when_every_full_disk_has_space() =>
-        Assert.IsType<ResumeDecision.Continue>(ResumeRule.Decide("io-error", [Ours, Other, new("cd", "", "ok")], _ => true, NotLookedAt));
+        Assert.IsType<ResumeDecision.Continue>(ResumeRule.Decide("io-error", [Ours, Other], _ => true, NotLookedAt));
 
     /// QEMU sends BLOCK_IO_ERROR before it stops the processors: a fast extend is back while the status is still "running".
     [Fact]
@@ -19,7 +21,7 @@ public class ResumeRuleTests
 
     [Fact]
     public void Has_nothing_to_do_for_a_guest_that_runs() =>
-        Assert.IsType<ResumeDecision.Runs>(ResumeRule.Decide("running", [Ours with { IoStatus = "ok" }], _ => true, NotLookedAt));
+        Assert.IsType<ResumeDecision.Runs>(ResumeRule.Decide("running", [], _ => true, NotLookedAt));
 
     [Fact]
     public void Waits_for_the_other_disk() =>
@@ -41,6 +43,15 @@ public class ResumeRuleTests
     [Fact]
     public void Leaves_an_error_of_storage_that_is_not_ours_to_others() =>
         Assert.Contains("not served by this pool", Left("io-error", [Sick], _ => true, _ => null));
+
+    [Fact]
+    public void A_suspect_of_another_pool_keeps_the_guest_paused_only_if_no_own_disk_is_suspected()
+    {
+        var (own, foreign) = (Sick with { Kind = FaultKind.Unknown }, Other with { Kind = FaultKind.Unknown });
+        static StorageHealth? Storage(string node) => node == "sick" ? new StorageHealth.Healthy() : null;
+        Assert.Contains("not served by this pool", Left("io-error", [foreign], _ => null, Storage));
+        Assert.IsType<ResumeDecision.Continue>(ResumeRule.Decide("io-error", [own, foreign], _ => null, Storage));
+    }
 
     /// One disk is full, another has lost its storage: either alone is not enough.
     [Theory]
@@ -74,6 +85,6 @@ public class ResumeRuleTests
         throw new InvalidOperationException($"no I/O failed, yet the storage of {node} was asked for");
 
     private static string Left(
-        string status, DeviceStatus[] devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?>? storage = null) =>
+        string status, DeviceFault[] devices, Func<string, bool?> hasSpace, Func<string, StorageHealth?>? storage = null) =>
         Assert.IsType<ResumeDecision.Leave>(ResumeRule.Decide(status, devices, hasSpace, storage ?? NotLookedAt)).Reason;
 }

@@ -64,7 +64,7 @@ public class DiskWatchTests
     public void A_paused_guest_goes_on_only_after_the_next_threshold_is_set()
     {
         Settle(200);
-        Assert.Equal([new DiskEffect.AskExtend(1, 300)], Do(new DiskInput.NoSpace()));
+        Assert.Equal([new DiskEffect.AskExtend(1, 300)], WritePastEnd());
         Assert.Equal([Threshold(260)], Do(new DiskInput.Extended(1, 300)));
         Assert.True(disk.Paused);
         Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.ThresholdSet(260)));
@@ -76,7 +76,7 @@ public class DiskWatchTests
     public void A_threshold_that_cannot_be_set_does_not_keep_the_guest_paused()
     {
         Settle(200);
-        Do(new DiskInput.NoSpace());
+        WritePastEnd();
         Do(new DiskInput.Extended(1, 300));
         Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.ThresholdFailed("no such node")));
         Assert.Equal((DiskPhase.Unarmed, "no such node"), (disk.Phase, disk.Detail));
@@ -87,7 +87,7 @@ public class DiskWatchTests
     public void The_many_errors_of_one_pause_ask_once()
     {
         Settle(200);
-        Do(new DiskInput.NoSpace());
+        WritePastEnd();
         Assert.Empty(Do(new DiskInput.NoSpace()));
         Do(new DiskInput.Extended(1, 300));
         Assert.Empty(Do(new DiskInput.NoSpace()));
@@ -97,11 +97,25 @@ public class DiskWatchTests
     public void A_pause_after_the_resume_asks_again()
     {
         Settle(200);
-        Do(new DiskInput.NoSpace());
+        WritePastEnd();
         Do(new DiskInput.Extended(1, 300));
         Do(new DiskInput.ThresholdSet(260));
         Do(new DiskInput.Resumed());
-        Assert.Equal([new DiskEffect.AskExtend(2, 400)], Do(new DiskInput.NoSpace()));
+        Assert.Equal([new DiskEffect.AskExtend(2, 400)], WritePastEnd());
+    }
+
+    /// The storage array is full, or the volume has grown since the write failed.
+    [Fact]
+    public void A_pause_for_space_far_from_the_end_is_retried_with_backoff_and_extends_nothing()
+    {
+        Settle(200);
+        for (var round = 1; round <= 3; round++)
+        {
+            Assert.Equal([new DiskEffect.RetryLater(round, round)], Do(new DiskInput.NoSpace()));
+            Assert.Contains("storage array", disk.Detail);
+            Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.RetryDue(round)));
+            Do(new DiskInput.Resumed());
+        }
     }
 
     [Fact]
@@ -157,7 +171,7 @@ public class DiskWatchTests
     public void Growth_by_somebody_else_ends_a_refusal_and_a_pause()
     {
         Settle(200);
-        Do(new DiskInput.NoSpace());
+        WritePastEnd();
         Do(new DiskInput.Refused(1, "the pool is full"));
         Assert.Equal([Threshold(260)], Do(new DiskInput.Grew(300)));
         Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.ThresholdSet(260)));
@@ -276,7 +290,7 @@ public class DiskWatchTests
     public void The_slow_look_tries_a_resume_again()
     {
         Settle(200);
-        Do(new DiskInput.NoSpace());
+        WritePastEnd();
         Do(new DiskInput.Extended(1, 300));
         Do(new DiskInput.ThresholdSet(260));
         Assert.True(disk.NeedsPolling);
@@ -286,6 +300,9 @@ public class DiskWatchTests
     private static DiskInput.Attached Attached(long allocated) => new("n", new(allocated, Maximum), 0);
 
     private static DiskEffect.SetThreshold Threshold(long offset) => new("n", offset);
+
+    private IReadOnlyList<DiskEffect> WritePastEnd() =>
+        [.. Do(new DiskInput.ThresholdPassed(disk.AllocatedBytes + 1)), .. Do(new DiskInput.NoSpace())];
 
     private void Settle(long allocated)
     {

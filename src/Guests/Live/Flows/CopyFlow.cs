@@ -58,7 +58,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         else if (!await Host.IsDecidedAsync(Work))
         {
-            await guest.Orders.FlushAsync(TargetOf(guest, await guest.GraphAsync(), marked).Node);
+            await guest.Orders.FlushAsync(TargetOf(guest, await guest.LayoutAsync(), marked).Node);
             await DecideAsync();
         }
         await ContinueAsync(guest);
@@ -185,7 +185,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         try
         {
-            await guest.Orders.FlushAsync(TargetOf(guest, await guest.GraphAsync(), marked).Node);
+            await guest.Orders.FlushAsync(TargetOf(guest, await guest.LayoutAsync(), marked).Node);
             await DecideAsync();
             return true;
         }

@@ -73,7 +73,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         await FollowAsync(guest, upper);
         var pulls = upper.Mark!.Kind == LiveKind.Pull;
         var (stays, goes) = pulls ? (upper.Uuid, Guid.Parse(upper.Mark.Text)) : (upper.Parent, upper.Uuid);
-        var graph = await guest.GraphAsync();
+        var graph = await guest.LayoutAsync();
         var chain = (pulls ? null : guest.ChainWith(graph, goes)) ?? guest.ChainWith(graph, stays);
         if (chain is not null && chain.Images.Any(image => guest.VolumeOf(image) is null))
         {

@@ -6,7 +6,7 @@ using OvirtSpm.Storage.Block.Activation;
 namespace OvirtSpm.Storage.Block.Hosting;
 
 /// <summary>
-/// Checks whether a guest that hit an I/O error may use its volume again: this host must still be its writer, and its devices must respond.
+/// Checks whether a guest that hit an I/O error may use its volume again: it must still be active on this host, and its devices must respond.
 /// </summary>
 /// <remarks>
 /// The guest retries its failed requests as soon as it resumes. While it was paused, this host may have been confirmed dead, and the
@@ -51,11 +51,13 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
                 await segment.Device.ReadAsync(segment.DeviceOffsetBytes, new byte[segment.Device.SectorSize]);
             }
             var own = await maps.ReadOwnAsync();
-            // R11: require a valid read-write entry. An unreadable map does not prove that this host may write.
-            if (own.UseOf(there.Slot) != SlotUse.ReadWrite || !own.IsOwn(there.Slot, membership.Identity.MapOwner)
-                || await maps.IsFencedAsync())
+            // R11: require a valid entry for the volume's access. An unreadable map does not prove that this host may use it.
+            var use = own.UseOf(there.Slot);
+            var isMarked = use == SlotUse.ReadWrite || there.ReadOnly && use == SlotUse.ReadOnly;
+            if (!isMarked || !own.IsOwn(there.Slot, membership.Identity.MapOwner) || await maps.IsFencedAsync())
             {
-                return new StorageHealth.Broken("its volume is not marked as active for writing on this host, so it is not resumed");
+                var access = there.ReadOnly ? "reading" : "writing";
+                return new StorageHealth.Broken($"its volume is not marked as active for {access} on this host, so it is not resumed");
             }
         }
         catch (IOException failed)

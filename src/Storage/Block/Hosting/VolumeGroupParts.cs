@@ -59,6 +59,8 @@ static class VolumeGroupParts
         {
             Store = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history, Libvirt = new SystemLibvirt(ThisHost.BootClock),
             SpareBytes = () => growth.SpareBytes,
+            ReadOnlyVolumeAt = path => active.FindBySocket(node.Links.Resolve(path)) is { ReadOnly: true } found
+                ? new VolumeKey(domain.Uuid, found.Volume) : null,
         };
         var exporter = new VolumeExporter(
             domain, maps, active, dataPath.Server(node.GuestGroup),

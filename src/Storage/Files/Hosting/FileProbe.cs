@@ -10,7 +10,7 @@ namespace OvirtSpm.Storage.Files.Hosting;
 /// </remarks>
 sealed class FileProbe(FileDomain domain, Membership membership, FileActivator activator, TimeProvider clock) : IStorageProbe
 {
-    /// <summary>A guest that fails again within this time after a successful probe is assumed to have lost its file lock.</summary>
+    /// <summary>A guest that fails again within this time after it was resumed is assumed to have lost its file lock.</summary>
     static readonly TimeSpan TooSoon = TimeSpan.FromMinutes(1);
 
     readonly ConcurrentDictionary<Guid, long> resumedAt = [];
@@ -39,9 +39,10 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
             return new StorageHealth.Broken("the storage responds, but the guest's I/O still fails: "
                 + "this host was disconnected for so long that the server revoked its lock. Restart the guest");
         }
-        resumedAt[volume.Volume] = clock.GetTimestamp();
         return new StorageHealth.Healthy();
     }
+
+    public void Resumed(VolumeKey volume) => resumedAt[volume.Volume] = clock.GetTimestamp();
 
     async Task ReadAsync(ActiveFile there)
     {
