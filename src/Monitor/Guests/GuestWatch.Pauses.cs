@@ -233,7 +233,7 @@ public sealed partial class GuestWatch
         var (before, doubtful) = (runChanges, MayWaitForSpace ? FailedVolumes : []);
         Begin(async () =>
         {
-            // If the storage works, such a guest merely waits for space, and must not be killed.
+            // G9: if the storage works, such a guest merely waits for space, and must not be killed.
             var probed = await Task.WhenAll(doubtful.Select(ProbeAsync));
             var isSpared = probed.Length > 0 && probed.All(health => health is StorageHealth.Healthy);
             var status = await current.RunStatusAsync(stop);

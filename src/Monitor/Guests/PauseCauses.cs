@@ -17,7 +17,7 @@ public enum FaultKind
 /// <param name="NodeName">The node that the device uses.</param>
 public sealed record DeviceFault(string Name, string NodeName, FaultKind Kind);
 
-/// <summary>Determines the causes of the current pause. No other class interprets I/O error events or a device's io-status.</summary>
+/// <summary>G9: determines the causes of the current pause. No other class interprets I/O error events or a device's io-status.</summary>
 /// <remarks>
 /// QEMU keeps the io-status of a device's first error, and with -blockdev it never resets it. So the causes are the error events since the
 /// guest last ran. If the watch has missed those, io-status only names the devices that have ever had an error. One of them is a cause if

@@ -213,8 +213,8 @@ public sealed record DiskWatch
 
         var mayGrow = wanted is not null && !implausible;
         var shouldGrow = mayGrow && (HighestBytes > wanted || !HasSpace && decision.GrowsAlone);
-        // No write came near the end, so an extend would not help: the volume has grown since the error, or the storage under it is full.
-        // Let the guest retry after a delay.
+        // G9: no write came near the end, so an extend would not help. The volume has grown since the error, or the storage under it is
+        // full. Let the guest retry after a delay.
         if (mayGrow && !shouldGrow && !HasSpace && Request is Ask.None)
         {
             if (!HasWaited)

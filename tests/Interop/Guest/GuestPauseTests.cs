@@ -141,6 +141,30 @@ public sealed class GuestPauseTests : IDisposable
         await qemu.ExitedAsync().WaitAsync(Hang.Limit);
     }
 
+    /// QEMU keeps the first error's io-status, so the device says "nospace" at the second pause.
+    [Fact]
+    public async Task A_storage_error_after_a_pause_for_space_takes_no_space()
+    {
+        await using var disk = await NewDiskAsync(allocated: 2 * MiB);
+        disk.Refusal = "the pool is full";
+        await using var qemu = await StartGuestAsync(disk);
+        await using (var run = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 8 * MiB))
+        {
+            await run.UntilAsync(state => state is { RunStatus: "io-error", Disks: [{ PausedForSpace: true }] }, "paused for space");
+            (disk.WritesUntilFailure, disk.Refusal) = (20, null);
+            await FailsAsync(disk, run);
+        }
+        Assert.Contains((await qemu.PollAsync()).Devices, device => device is { NodeName: "data", IoStatus: "nospace" });
+
+        // A restarted node has missed the error.
+        await using var restarted = new QemuWatchRun(qemu.WatchTransport, disk, chunkBytes: 8 * MiB);
+        await FailsAsync(disk, restarted);
+        Assert.Equal(1, disk.Extends);
+        disk.Fails = false;
+        await GuestIsDoneAsync(restarted);
+        await VerifyAsync(qemu);
+    }
+
     /// In the midst of the guest's writes.
     private async Task FailsAsync(QemuNbdDisk disk, QemuWatchRun run)
     {
