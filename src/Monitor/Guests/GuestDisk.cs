@@ -44,6 +44,9 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
     /// <summary>The allocation when the guest last ran, or when the disk was attached. A write beyond it may have found no space.</summary>
     public long EndBeforePauseBytes { get; set; }
 
+    /// <summary>A poll has found the disk removed or read-only. A lost connection alone does not set this.</summary>
+    public bool HasLeft { get; set; }
+
     public long Extends { get; private set; }
 
     public TimeSpan? LastLatency { get; private set; }

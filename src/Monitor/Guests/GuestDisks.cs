@@ -112,6 +112,8 @@ internal sealed class GuestDisks(
 
         foreach (var disk in disks.Where(disk => disk.Present && !present.Contains(disk)))
             Detach(disk, $"node {disk.NodeName} no longer exists: the disk was removed or replaced");
+        foreach (var disk in disks.Except(present))
+            disk.HasLeft = true;
 
         foreach (var disk in disks.Where(disk => disk.Attached))
             Step(disk, new DiskInput.Polled(polled.HighestBytes.TryGetValue(disk.NodeName, out var highest) ? highest : null,
@@ -173,6 +175,8 @@ internal sealed class GuestDisks(
                 Attach(known, node);
             return known;
         }
+        // R51: the volume may have been reduced while it was read-only, and a watch never lowers its sizes.
+        disks.RemoveAll(disk => disk.HasLeft && disk.Volume == volume);
         var disk = disks.Find(disk => !disk.Present && disk.Volume == volume);
         if (disk is null)
             disks.Add(disk = new(volume, node.NodeName, policy, options.ImplausibleBytes, clock));

@@ -294,6 +294,19 @@ public sealed class GuestWatchTests : IDisposable
         Assert.Equal("threshold disk1-nbd 460", guest.Acts[^1]);
     }
 
+    [Fact]
+    public void R51_a_volume_that_returns_after_a_reduction_is_watched_at_its_new_size()
+    {
+        Start(500);
+        var volume = watch.State.Disks[0].Volume;
+        disks[0].ReadOnly = true;
+        watch.PollNow();
+        spm.Allocated[volume] = 200;
+        disks[0].ReadOnly = false;
+        watch.PollNow();
+        Assert.Equal("threshold disk0-nbd 160", guest.Acts[^1]);
+    }
+
     /// QEMU 7.2 dies of the question for its nodes while a stream job (virsh blockpull) has ended and is not dismissed.
     [Fact]
     public void A_guest_survives_a_stream_job_and_its_disks_are_served_meanwhile()
