@@ -28,6 +28,19 @@ public sealed partial class VolumeExport
         return Task.FromResult(true);
     }
 
+    Task<bool> ILiveVolume.RelocateAsync(SegmentTable next)
+    {
+        lock (guard)
+        {
+            if (readOnly && next.AllocatedBytes <= table.AllocatedBytes)
+            {
+                table = next;
+                held.Grown(next.AllocatedBytes);
+            }
+            return Task.FromResult(table == next);
+        }
+    }
+
     public async Task SetAccessAsync(bool readOnly, long maximumBytes)
     {
         Volatile.Write(ref this.maximumBytes, maximumBytes);

@@ -84,19 +84,6 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
 
     Task<GrowOutcome> ILiveVolume.GrowAsync(SegmentTable next) => Task.FromResult(Grow(next));
 
-    Task<bool> ILiveVolume.RelocateAsync(SegmentTable next)
-    {
-        lock (guard)
-        {
-            if (readOnly && next.AllocatedBytes <= table.AllocatedBytes)
-            {
-                table = next;
-                held.Grown(next.AllocatedBytes);
-            }
-            return Task.FromResult(table == next);
-        }
-    }
-
     Task<DeactivateOutcome> ILiveVolume.CutOffAsync(TimeSpan limit) => DeactivateAsync(limit);
 
     /// <summary>R12: loads a larger table, unless it is stale or would remap data of the live one.</summary>

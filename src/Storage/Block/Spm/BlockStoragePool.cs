@@ -43,7 +43,7 @@ sealed class BlockStoragePool : LeadingPool
         removal = new VolumeRemoval(term, maps, () => membership.Generation, imager, HostNameAsync,
             (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
         var views = new HostViews(term.Domain, membership, maps, askForView);
-        var layers = new LayerReduction(term, maps, imager.Content, (host, limit) => ShortenAsync(views, host, limit), log);
+        var layers = new LayerReduction(term, maps, imager, (host, limit) => ShortenAsync(views, host, limit), log);
         work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal, layers);
         disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(

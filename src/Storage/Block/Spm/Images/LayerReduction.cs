@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
@@ -13,7 +14,7 @@ delegate Task ShortenOnHost(int host, VolumeLimit limit);
 /// 2  each reader shortens its table      the tables are shorter than the volume, and still cover its image
 /// 3  commit                              complete
 /// </code></remarks>
-sealed class LayerReduction(SpmTerm term, ActivationMaps maps, IImageTool tool, ShortenOnHost shorten, ILogger log)
+sealed class LayerReduction(SpmTerm term, ActivationMaps maps, IVolumeImager imager, ShortenOnHost shorten, ILogger log)
 {
     /// <inheritdoc cref="ImageWork.ReduceReadOnlyAsync"/>
     public async Task ReduceAsync(ImageWork work, VolumeInfo volume)
@@ -25,7 +26,8 @@ sealed class LayerReduction(SpmTerm term, ActivationMaps maps, IImageTool tool, 
         }
         var readers = await ReadersAsync(volume);
         // The refcounts alone could cut off the data of a damaged image. The tool checks them against all tables.
-        var bytes = CowSizes.RoundUp(await tool.EndOffsetAsync(work.Layer(volume), CancellationToken.None), work.ExtentBytes);
+        var end = await imager.Content.EndOffsetAsync(work.Layer(volume), CancellationToken.None);
+        var bytes = CowSizes.RoundUp(end, work.ExtentBytes);
         if (bytes >= volume.AllocatedBytes)
         {
             return;
