@@ -5,7 +5,7 @@ public sealed class WalkTests
 {
     [Fact]
     public void A_fixed_walk_finds_no_fault() => Walk("--seed 13 --steps 8 --only snapshot compact backup resize extend reduce copy "
-        + "overlay rename fill trim discards kill-node --without reductions");
+        + "overlay rename fill trim discards kill-node");
 
     [Fact(Explicit = true)]
     public void Six_walks_with_new_seeds_find_no_fault()

@@ -10,6 +10,7 @@ using OvirtSpm.VolumeOps.Devices;
 namespace OvirtSpm.Block.Tests.Activation;
 
 /// <summary>A benchmark of the poll for held writes. The maps are simulated, and each poll reads a real counter in sysfs.</summary>
+[Trait("suite", "sim")]
 public sealed class TailPollCostTests
 {
     const int Disks = 200;

@@ -19,6 +19,9 @@ public sealed class LibvirtPauseTests
             spm volume create filler --format raw --no-zero --size ${free##*[: ]}
             virsh() { if [ "$1" = start ]; then command virsh "$@" --paused; else command virsh "$@"; fi; }
             """);
+        // The guest is slow, so most of its volume is filled for it.
+        const string Fill = "qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend \"write 98M 126M\"";
+        await a.DoAsync($"virsh qemu-monitor-command vm --hmp '{Fill}'");
 
         // Without the node, the guest's first request fails with EIO.
         await a.KillAsync("node", "TERM");
@@ -35,7 +38,7 @@ public sealed class LibvirtPauseTests
         await a.JoinedAsync();
         await WaitsForSpaceAsync(a);
 
-        await a.UntilAsync("an SPM has deleted the filler", "spm volume delete filler --yes");
+        await a.UntilAsync("an SPM has deleted the filler", "spm volume delete filler");
         await pool.WritesOnAsync(a);
     }
 

@@ -109,7 +109,7 @@ internal sealed record Mutant(
             "src/Storage/Block", "Spm/VolumeTable.cs", ".Concat(listed)", ".Concat(listed.Take(0))") { Deposes = true },
         new("saved-host-id-trusted", "R48: a forgotten host reuses its saved host id, whichever machine the record names",
             "src/Coordination", "Hosts/HostIdOwnership.cs",
-            "record.MachineId == self.MachineId", "record.Host == self.HostId") { Deposes = true },
+            "? record.MachineId == self.MachineId", "? record.Host == self.HostId") { Deposes = true },
     ];
 
     public override string ToString() => Name;

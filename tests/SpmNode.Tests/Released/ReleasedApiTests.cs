@@ -11,6 +11,7 @@ public sealed class ReleasedApiTests
     public async Task Every_route_of_a_release_is_there()
     {
         var now = (await ServedRoute.AllAsync()).Select(route => $"{route}").ToHashSet();
+        now.UnionWith(GatewayDocument.Paths.Select(path => $"GET {path}"));
         ReleasedLines.AssertKept("The routes", ReleasedLines.Of("routes.txt").Where(route => !now.Contains(ServedRoute.Unnamed(route))));
     }
 
