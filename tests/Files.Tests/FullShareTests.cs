@@ -80,7 +80,11 @@ public sealed class FullShareTests : IDisposable
         foreach (var disk in (string[])["a", "b", "c"])
         {
             await spm.CreateAsync(alias: disk);
-            await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = disk });
+            // More layers than the reserve has spares.
+            for (var day = 1; day <= (disk == "a" ? 20 : 1); day++)
+            {
+                await spm.AskAsync(new VolumeChange.CreateSnapshot($"day{day}") { Volume = disk });
+            }
         }
 
         foreach (var (epoch, disk) in new[] { (2ul, "a"), (3ul, "b") })
@@ -96,7 +100,7 @@ public sealed class FullShareTests : IDisposable
             await spm.AskAsync(new DeleteVolumeRequest(disk) { WithSnapshots = true });
         }
 
-        Assert.Equal(["c", "c@monday"], (await share.ListAsync()).Select(volume => volume.Alias).Order());
+        Assert.Equal(["c", "c@day1"], (await share.ListAsync()).Select(volume => volume.Alias).Order());
         await spm.StopAsync();
     }
 

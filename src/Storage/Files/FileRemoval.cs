@@ -139,14 +139,19 @@ sealed class FileRemoval(FileTerm term, FileWork work)
         }
         else
         {
-            await term.Reserve.CreateFolderAsync(draft);
+            // F4: only a wipe needs a new directory. Otherwise each file replaces the one before it, and the data file comes last.
+            var isWiped = draft == term.WipedDraft(file.Uuid);
+            if (isWiped)
+            {
+                await term.Reserve.CreateFolderAsync(draft, isEssential: false);
+            }
             // Leave a directory with a volume's name alone: ovirt-spm did not create it.
             var names = suffixes.Select(suffix => file.Info.Name + suffix).Where(name => entries.Any(entry => entry.Name == name && entry.Kind != EntryKind.Folder)).ToList();
             foreach (var name in names)
             {
                 try
                 {
-                    await term.MoveAsync($"{DomainFiles.Images}/{folder}/{name}", $"{draft}/{name}", what);
+                    await term.MoveAsync($"{DomainFiles.Images}/{folder}/{name}", isWiped ? $"{draft}/{name}" : draft, what);
                 }
                 catch (Refusal refused) when (name != names[0])
                 {

@@ -343,8 +343,8 @@ sealed class FileTerm : ITerm
             throw Refusal.NotLeader("the lease was lost before the pool was taken over");
         }
         await Share.CreateFolderAsync(DomainFiles.StagingRoot);
-        await Reserve.CreateFolderAsync(DomainFiles.Uses);
-        await Reserve.CreateFolderAsync(Staging);
+        await Reserve.CreateFolderAsync(DomainFiles.Uses, isEssential: true);
+        await Reserve.CreateFolderAsync(Staging, isEssential: true);
         await SetAsync(Settings with { Pool = Settings.Pool with { Epoch = Fence.Epoch } }, isTakeover: true);
         foreach (var epoch in former)
         {

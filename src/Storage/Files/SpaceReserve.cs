@@ -10,10 +10,10 @@ sealed class SpaceReserve(IShare share)
     /// <summary>The reserve is refilled only with this much free space, so that it does not take back what it has just released.</summary>
     public const long AmpleBytes = 4 << 20;
 
-    const int Files = 16, Folders = 8, FileBytes = 128 << 10;
+    const int Files = 16, Folders = 12, FileBytes = 128 << 10;
 
-    /// <summary>The spare files that only a takeover and a hold may use, so that other changes cannot make a deletion impossible.</summary>
-    const int EssentialFiles = Files / 2;
+    /// <summary>Of each kind, the spares that only a takeover and a hold may use. Nothing can be deleted without those two.</summary>
+    const int Essential = 8;
 
     /// <summary>Creates the missing spares.</summary>
     /// <param name="draft">Returns a new path in the staging directory. A spare must be complete before it can be taken.</param>
@@ -36,22 +36,24 @@ sealed class SpaceReserve(IShare share)
     }
 
     /// <inheritdoc cref="IShare.WriteAsync"/>
-    /// <param name="isEssential">Nothing can be deleted without this file.</param>
+    /// <param name="isEssential">The file is for a takeover or a hold.</param>
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes, bool isEssential) =>
-        WithSparesAsync(() => share.WriteAsync(path, bytes), EntryKind.File, path, leave: isEssential ? 0 : EssentialFiles);
+        WithSparesAsync(() => share.WriteAsync(path, bytes), EntryKind.File, path, leave: isEssential ? 0 : Essential);
 
     /// <inheritdoc cref="IShare.CreateFolderAsync"/>
-    public Task CreateFolderAsync(string path) => WithSparesAsync(() => share.CreateFolderAsync(path), EntryKind.Folder, path, leave: 0);
+    /// <param name="isEssential">The directory is for a takeover.</param>
+    public Task CreateFolderAsync(string path, bool isEssential) =>
+        WithSparesAsync(() => share.CreateFolderAsync(path), EntryKind.Folder, path, leave: isEssential ? 0 : Essential);
 
     /// <summary>Frees the spare files that are not essential, for a merge that needs a few clusters.</summary>
     public async Task ReleaseAsync()
     {
-        while (await FreeOneAsync(EssentialFiles))
+        while (await FreeOneAsync(Essential))
         {
         }
     }
 
-    /// <param name="leave">How many spare files must remain.</param>
+    /// <param name="leave">How many spares must remain.</param>
     async Task WithSparesAsync(Func<Task> create, EntryKind kind, string path, int leave)
     {
         while (true)

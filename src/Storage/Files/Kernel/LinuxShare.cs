@@ -68,7 +68,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => ChangeAsync(path, $"{At(path)} cannot be written", () =>
     {
-        using var file = System.IO.File.OpenHandle(At(path), FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
+        using var file = System.IO.File.OpenHandle(
+            At(path), FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.Write(file, bytes.Span, 0);
         RandomAccess.SetLength(file, bytes.Length);
         SetModeAndOwner(path, FileMode660);
