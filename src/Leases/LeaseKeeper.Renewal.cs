@@ -107,6 +107,7 @@ public sealed partial class LeaseKeeper
             }
 
             (keeper.written, keeper.issuedAt, lastWriteSucceeded) = (record, issuedAt, true);
+            keeper.LastRenewal = record;
             keeper.Deadline.Renew(issuedAt);
             return (null, null);
         }

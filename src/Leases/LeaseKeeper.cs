@@ -65,6 +65,9 @@ public sealed partial class LeaseKeeper
     /// <summary>Until when writes may be issued.</summary>
     public LeaseDeadline Deadline { get; }
 
+    /// <summary>The last renewal that the storage has acknowledged. It remains after the host id is lost.</summary>
+    public LeaderRecord? LastRenewal { get; private set; }
+
     public HostTable Hosts { get; }
 
     /// <summary>R38: for how long every renewal has succeeded on time; zero while one is late.</summary>

@@ -1,3 +1,6 @@
+using OvirtSpm.Block.Tests.Activation;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Tests.Doubles;
@@ -47,11 +50,27 @@ public sealed class DeviceWatchTests
         Assert.Contains("Connect the right LUN", Assert.Single(watch.Warnings).Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public async Task R50_a_copy_with_the_same_metadata_is_recognized_by_the_renewal_that_it_lacks(ulong missedSeconds, bool isUsed)
+    {
+        var lun = await TestDomain.LunAsync();
+        var host = await TestHost.JoinAsync(lun, 2);
+        var stored = Assert.Single(await HostWatch.HeldAsync(host.Domain)).Lease!;
+        var renewed = stored with { Timestamp = stored.Timestamp + missedSeconds };
+
+        var watch = await WatchFailureAsync(lun, host.Domain, lun.Copy(), renewed);
+
+        Assert.Equal(isUsed, watch.Replaced.IsCompleted);
+        Assert.Equal(!isUsed, watch.Warnings.Any());
+    }
+
     [Fact]
     public async Task A_LUN_that_has_shrunk_is_reported_until_it_has_its_size_again()
     {
         var lun = await TestDomain.LunAsync();
-        var watch = new DeviceWatch(await PoolDomain.OpenAsync(lun), () => PoolDomain.OpenAsync(lun));
+        var watch = new DeviceWatch(await PoolDomain.OpenAsync(lun), () => PoolDomain.OpenAsync(lun), () => null);
         lun.ShrunkBytes = lun.SizeBytes / 2;
         await watch.CheckSizesAsync();
         Assert.Contains("has shrunk", Assert.Single(watch.Warnings).Text, StringComparison.Ordinal);
@@ -61,9 +80,9 @@ public sealed class DeviceWatchTests
         Assert.Empty(watch.Warnings);
     }
 
-    static async Task<DeviceWatch> WatchFailureAsync(MemoryLun lun, PoolDomain domain, MemoryLun underItsName)
+    static async Task<DeviceWatch> WatchFailureAsync(MemoryLun lun, PoolDomain domain, MemoryLun underItsName, LeaderRecord? renewed = null)
     {
-        var watch = new DeviceWatch(domain, () => PoolDomain.OpenAsync(underItsName));
+        var watch = new DeviceWatch(domain, () => PoolDomain.OpenAsync(underItsName), () => renewed);
         lun.BeforeRead = _ => throw new IOException("the device is gone");
         await watch.CheckFailureAsync();
         await watch.CheckFailureAsync();

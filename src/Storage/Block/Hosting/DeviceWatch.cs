@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Leases.OnDisk;
 using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Hosting;
@@ -8,7 +9,8 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// R7: the host id's lock belongs to the open device, so the node does not switch devices. It stops, and its service starts it again.
 /// </remarks>
 /// <param name="openAgain">Opens the domain read-only, by its configured name.</param>
-sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain)
+/// <param name="lastRenewal">This host's last acknowledged renewal of its host id; null if there has been none.</param>
+sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Func<LeaderRecord?> lastRenewal)
 {
     /// <summary>One observation could be a device that has recovered and failed again between two reads.</summary>
     const int Confirmations = 2;
@@ -58,11 +60,11 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain)
         try
         {
             using var again = await openAgain();
-            // R50: a storage snapshot has the same UUID, but older metadata.
-            if (again.Group.Uuid != domain.Group.Uuid || again.Group.Version < domain.Seen.Newest)
+            // R50: a storage snapshot has the same UUID, and the same metadata until the next commit. But it lacks later renewals.
+            if (again.Group.Uuid != domain.Group.Uuid || again.Group.Version < domain.Seen.Newest || await LacksRenewalAsync(again))
             {
                 warnings = [new(WarningReply.Bad, $"{again.Path} leads to another LUN, or to an older copy of this domain, "
-                    + "so this node does not use it. Connect the right LUN")];
+                    + "so this node does not use it. Connect the right LUN, and do not restart the node before that")];
                 return null;
             }
             foreach (var pv in domain.Latest.PhysicalVolumes)
@@ -78,6 +80,21 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain)
             // The LUN has not returned. The lease renewals report that.
         }
         return null;
+    }
+
+    async Task<bool> LacksRenewalAsync(PoolDomain again)
+    {
+        if (lastRenewal() is not { } renewed)
+        {
+            return false;
+        }
+        var sector = new byte[again.Ids.SectorSize];
+        await again.Ids.ReadAsync(again.Geometry.HostIdOffset((int)renewed.OwnerId), sector);
+        if (LeaderRecord.TryParse(LeaderKind.HostId, sector, out var stored) != RecordError.None)
+        {
+            return true;
+        }
+        return (stored!.OwnerGeneration, stored.Timestamp).CompareTo((renewed.OwnerGeneration, renewed.Timestamp)) < 0;
     }
 
     static async Task<bool> FailsAsync(IPvArea? device)
