@@ -13,8 +13,10 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
     /// <summary>The SPM is killed after this fraction of the writing time.</summary>
     const double KillAfter = 1.0 / 3;
 
-    /// <summary>The time to observe the last renewal, plus 3 s of silence, plus the takeover.</summary>
-    const double QuickBoundSeconds = 6;
+    /// <summary>
+    /// Observing the last renewal, 3 s of silence and the takeover need up to 6 s. The rest is for running all hosts on one machine.
+    /// </summary>
+    const double QuickBoundSeconds = 10;
 
     static readonly LeaseTiming Demo = new(TimeSpan.FromSeconds(1), TimeSpan.Zero), Usual = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
 

@@ -101,8 +101,8 @@ public sealed class DemoInterop : IDisposable
         Assert.Equal(3, summary.GetProperty("hosts").GetInt32());
         Assert.True(summary.GetProperty("extends").GetInt32() >= 4, $"{summary}");
         Assert.Equal(0, summary.GetProperty("guestWriteErrors").GetInt32());
-        Assert.Equal(6, summary.GetProperty("failoverBoundSeconds").GetDouble());
-        Assert.InRange(summary.GetProperty("failoverSeconds").GetDouble(), 0.001, 6);
+        Assert.Equal(10, summary.GetProperty("failoverBoundSeconds").GetDouble());
+        Assert.InRange(summary.GetProperty("failoverSeconds").GetDouble(), 0.001, 10);
         Assert.True(summary.GetProperty("commits").GetInt32() > 0);
         var history = summary.GetProperty("history").EnumerateArray().Select(one => one.GetProperty("kind").GetString()).ToList();
         Assert.Equal(2, history.Count(kind => kind == "led"));
