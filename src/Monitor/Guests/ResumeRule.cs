@@ -47,6 +47,8 @@ public static class ResumeRule
     private static string? AfterError(DeviceFault device, Func<string, StorageHealth?> storage) => storage(device.NodeName) switch
     {
         null => $"device {device.Name} stopped with an I/O error and is not served by this pool; repair its storage, then resume the guest",
+        StorageHealth.Broken broken when device.Kind is FaultKind.Unknown =>
+            $"device {device.Name} ran out of space or stopped with an I/O error: {broken.Reason}",
         StorageHealth.Broken broken => $"device {device.Name} stopped with an I/O error: {broken.Reason}",
         _ => null,
     };
