@@ -31,7 +31,7 @@ public class MappedLibvirtTests(SharedHost shared)
             await libvirt.WatchedAsync(top);
 
             // mknodes stands in for udev.
-            Assert.Contains("-spmhold1", await node.Host.DoAsync("dmsetup mknodes; parted --script --list 2>&1 || true"));
+            Assert.Contains("-spmhold", await node.Host.DoAsync("dmsetup mknodes; parted --script --list 2>&1 || true"));
             await libvirt.IoAsync("write -P 8 1001M 1M", first, "read -P 9 1000M 1M", "read -P 8 1001M 1M");
 
             Assert.Contains(path, await libvirt.VirshAsync("'destroy vm; domblklist vm; undefine vm'"));

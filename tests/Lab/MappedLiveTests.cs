@@ -20,7 +20,10 @@ public class MappedLiveTests
         await machine.ContinueAsync();
         await machine.WroteAsync(5);
 
+        await pool.ExtendAsync(node, top, 768);
         await RunAsync(new GuestWork.Snapshot("a"));
+        // R51: the kernel maps no more than the snapshot has kept.
+        Assert.InRange(long.Parse(await node.Host.DoAsync($"blockdev --getsize64 {path}")), 1, 384L << 20);
         Assert.Equal("1", (await node.Host.DoAsync($"blockdev --getro {path}")).Trim());
         await RunAsync(new GuestWork.Resize(8L << 30));
         await RunAsync(new GuestWork.Snapshot("b"));

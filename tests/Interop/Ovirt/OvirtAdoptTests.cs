@@ -79,7 +79,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
 
         domain.Lun.Lvm.MustRun("vgck", OvirtDomain.Uuid);
         var seen = domain.Lun.Lvm.Report("lvs", "lv", OvirtDomain.Uuid, "-o", "lv_name,lv_size,lv_tags").ToDictionary(lv => lv.GetProperty("lv_name").GetString()!);
-        Assert.Equal($"{2 * CliLun.Gib}", seen[leaf.Name].GetProperty("lv_size").GetString());
+        // R51: the leaf has become a parent, and has returned the extents that it did not use.
+        Assert.Equal($"{128 * CliLun.Mib}", seen[leaf.Name].GetProperty("lv_size").GetString());
         Assert.Equal(leaf.Tags(5).Append(OvirtDomain.VendorTag).Order(StringComparer.Ordinal), seen[leaf.Name].GetProperty("lv_tags").GetString()!.Split(',').Order(StringComparer.Ordinal));
         Assert.Equal(OvirtDomain.VendorTag, seen[OvirtDomain.Stray].GetProperty("lv_tags").GetString());
         Assert.False(seen.ContainsKey(raw.Name));
@@ -127,7 +128,8 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         domain.Lun.Lvm.MustRun("vgck", OvirtDomain.Uuid);
         (await CliSpm.RunAsync("domain", "release", "--lun", domain.Path, "--yes")).Succeeded();
         var size = domain.Lun.Lvm.Report("lvs", "lv", $"{OvirtDomain.Uuid}/{leaf.Name}", "-o", "lv_size").Single().GetProperty("lv_size").GetString();
-        Assert.Equal($"{2 * CliLun.Gib}", size);
+        // R51: the leaf returned its unused extents when it became a parent.
+        Assert.Equal($"{128 * CliLun.Mib}", size);
     }
 
     [Fact]

@@ -57,7 +57,9 @@ public sealed class ReleasedDomainTests
         (await AskAsync("volume", "extend", "base", "512M")).Succeeded();
         (await AskAsync("volume", "create", "--parent", "base", "--alias", "later")).Succeeded();
         var second = await ListAsync();
-        Assert.Equal(("internal", 512 * CliLun.Mib), (second["base"].GetProperty("role").GetString(), second["base"].GetProperty("allocatedBytes").GetInt64()));
+        // R51: as a parent, it has returned the extents that it did not use.
+        Assert.Equal(("internal", 128 * CliLun.Mib),
+            (second["base"].GetProperty("role").GetString(), second["base"].GetProperty("allocatedBytes").GetInt64()));
         Assert.Equal(second["base"].GetProperty("volume").GetString(), second["later"].GetProperty("parent").GetString());
 
         (await AskAsync("volume", "merge", "snap1")).Succeeded();
