@@ -68,7 +68,8 @@ sealed class GuestSearch(LiveHost host)
     }
 
     static async Task<bool> HasAsync(LiveGuest guest, IReadOnlyList<Guid> volumes) =>
-        volumes.Count > 0 && (await guest.LayoutAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
+        volumes.Count > 0
+        && (await guest.LayoutAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
 
     /// <returns>Null if no QEMU is running.</returns>
     /// <exception cref="Refusal">QEMU is running but does not respond, or its QMP socket belongs to a manager.</exception>

@@ -57,7 +57,8 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
                 .Where(node => IsFormat(node) || (Child(node, "backing") ?? Child(node, "file")) is null).Select(Image),
         ]);
 
-        var roots = devices.Items().Select(device => device.Text("node-name")).Concat(exports.Items().Select(export => export.Text("node-name")));
+        var roots = devices.Items().Select(device => device.Text("node-name"))
+            .Concat(exports.Items().Select(export => export.Text("node-name")));
         return new(
             [.. roots.OfType<string>().Distinct().Select(Chain).Where(chain => chain.Images.Count > 0)], [.. byName.Select(node => node.Key).Where(IsFormat).Select(Image)],
             byName.Select(node => node.Key).ToHashSet(), [.. exports.Items().Select(export => export.Text("id") ?? "")],

@@ -40,7 +40,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     {
         await using var node = TokenClient.OfUser(url);
         domain = (await node.StatusAsync()).Domain;
-        await using var running = await RunningGuest.TryBeginAsync(url, work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true }, on);
+        var asked = work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true };
+        await using var running = await RunningGuest.TryBeginAsync(url, asked, on);
         try
         {
             await (running is null ? new FailoverWait([node], progress, stop).RunAsync(RestartAsync)

@@ -94,7 +94,9 @@ sealed class LiveMachine(NodeCluster cluster, params string[] disks) : IDisposab
     /// <summary>Writes zeros as data behind what the guest uses of its first disk: more than a new volume has, so that it grows.</summary>
     public async Task FillAsync(int fromMebibytes = 80, int livesAgo = 0)
     {
-        await AskAsync("human-monitor-command", new { CommandLine = $"qemu-io -d {Tuning.FirstDevice} \"write -q -P 0 {fromMebibytes}M 136M\"" }, livesAgo);
+        await AskAsync(
+            "human-monitor-command", new { CommandLine = $"qemu-io -d {Tuning.FirstDevice} \"write -q -P 0 {fromMebibytes}M 136M\"" },
+            livesAgo);
         await WritesOnAsync();
     }
 

@@ -160,7 +160,8 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
         var layers = (await Host.Client.StatusAsync()).Active;
         Assert.Equal(guest.Disks.Length, layers.Count(layer => !layer.ReadOnly));
         var filters = guest.Tuning.Filters * guest.Disks.Length;
-        Assert.Equal(1 + 2 * layers.Count + filters, (await guest.AskAsync("query-named-block-nodes", new { Flat = true })).GetArrayLength());
+        Assert.Equal(1 + 2 * layers.Count + filters,
+            (await guest.AskAsync("query-named-block-nodes", new { Flat = true })).GetArrayLength());
         await guest.QuitAsync();
         await VerifyStoppedAsync();
     }

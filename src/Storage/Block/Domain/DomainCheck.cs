@@ -53,7 +53,8 @@ static class DomainCheck
             var view = await DomainView.ReadAsync(domain, domain.Group);
             foreach (var volume in view.Volumes)
             {
-                var problems = volume.Problems.Select(problem => problem.Text).Concat(await view.CheckImageAsync(volume) is { } fault ? [fault] : []).ToList();
+                var fault = await view.CheckImageAsync(volume);
+                var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
                 findings.Add(problems.Count == 0
                     ? new(true, "volume", $"{volume.Name} in slot {volume.Tags.Slot}")
                     : new(false, "volume", $"{volume.Name}: {string.Join("; ", problems)}"));

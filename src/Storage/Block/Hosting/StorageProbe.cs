@@ -6,7 +6,8 @@ using OvirtSpm.Storage.Block.Activation;
 namespace OvirtSpm.Storage.Block.Hosting;
 
 /// <summary>
-/// Checks whether a guest that hit an I/O error may use its volume again: it must still be active on this host, and its devices must respond.
+/// Checks whether a guest that hit an I/O error may use its volume again: it must still be active on this host, and its devices must
+/// respond.
 /// </summary>
 /// <remarks>
 /// The guest retries its failed requests as soon as it resumes. While it was paused, this host may have been confirmed dead, and the

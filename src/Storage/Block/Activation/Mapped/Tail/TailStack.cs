@@ -175,7 +175,7 @@ internal sealed class TailStack
         }
     }
 
-    /// <summary>R51: ends a read-only guest's map where the volume's own map is about to end. Returns false if it changed nothing.</summary>
+    /// <summary>R51: ends a read-only guest's map where the volume is about to end. Returns false if it changed nothing.</summary>
     public bool TryShorten(long allocatedBytes)
     {
         if (!IsReadOnly || !IsDropped || Math.Max(_allocatedBytes, _chain.EndBytes) <= allocatedBytes)
