@@ -15,9 +15,6 @@ public sealed record BackedUpDisk(string Image, string? Alias = null)
 {
     public static BackedUpDisk Of(VolumeReply volume) => new(volume.Image, volume.Alias);
 
-    /// <summary>False for templates and snapshots, including a snapshot that has outlived its disk.</summary>
-    public static bool IsTop(VolumeReply volume) => volume is { Role: "leaf", Snapshot: not true, Scratch: not true };
-
     public override string ToString() => Alias ?? Image;
 }
 

@@ -22,7 +22,11 @@ public sealed record DiskInfoReply(
     public IReadOnlyList<string>? UncheckedHosts { get; init; }
 }
 
-public sealed record DiskSnapshotReply(string Name, string Volume, string State, long SizeBytes, long UsedBytes);
+public sealed record DiskSnapshotReply(string Name, string Volume, string State, long SizeBytes, long UsedBytes)
+{
+    /// <inheritdoc cref="VolumeReply.Part"/>
+    public string? Part { get; init; }
+}
 
 public sealed record DefinedGuestReply(string Guest, string Host);
 

@@ -38,6 +38,21 @@ public sealed record VolumeReply(
     bool? Linked = null,
     bool? Flat = null)
 {
+    /// <summary>
+    /// The id of the disk or template that the volume belongs to. It is the image UUID, except for a disk that was created on another
+    /// disk's snapshot. Null for a volume that belongs to no disk, and from nodes before version 1.2.0.
+    /// </summary>
+    public string? Disk { get; init; }
+
+    /// <summary>
+    /// What the volume is: <c>top</c>, <c>named-parent</c>, <c>snapshot</c>, <c>retired</c>, <c>template</c>, <c>guest-record</c> or
+    /// <c>unfinished</c>. Null from nodes before version 1.2.0.
+    /// </summary>
+    public string? Part { get; init; }
+
+    /// <summary>Set for a snapshot that a clone, a compaction or a drain took for itself.</summary>
+    public bool? Temporary { get; init; }
+
     /// <summary>Set for a temporary volume of a guest task, such as a backup.</summary>
     public bool? Scratch { get; init; }
 
@@ -261,6 +276,9 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     {
         /// <summary>With a description, for a volume that has a child: label it as a snapshot taken at this Unix time.</summary>
         public long? SnapshotTime { get; init; }
+
+        /// <summary>For a snapshot: label it as one that a clone, a compaction or a drain may delete.</summary>
+        public bool? Temporary { get; init; }
     }
 }
 
@@ -272,6 +290,9 @@ public sealed record DeleteVolumeRequest(
     string Volume, string? Request = null, bool Wipe = false, bool Discard = false, bool WithSnapshots = false)
     : IPoolRequest<DeleteVolumeReply>, ITaskRequest
 {
+    /// <summary>With snapshots: also stop at the parent of a manual overlay, if it has a name of its own.</summary>
+    public bool KeepParents { get; init; }
+
     string ITaskRequest.Kind => "delete";
 
     bool ITaskRequest.IsLong => Wipe || Discard;

@@ -5,7 +5,8 @@ static class VolumeDescription
 {
     /// <param name="maximumBytes">The volume's maximum allocation.</param>
     /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
-    public static VolumeReply Describe(VolumeInfo volume, bool hasChildren, long maximumBytes, IReadOnlyList<string> activeOn) => new(
+    public static VolumeReply Describe(
+        VolumeInfo volume, DiskMap disks, bool hasChildren, long maximumBytes, IReadOnlyList<string> activeOn) => new(
         volume.Name,
         (volume.Slot?.Image ?? volume.Tags.Image ?? Guid.Empty).ToString(),
         volume.Parent == Guid.Empty ? null : volume.Parent.ToString(),
@@ -24,11 +25,25 @@ static class VolumeDescription
         Flat: volume.Slot?.IsFlat() == true ? true : null)
     {
         Content = Formats.Ovirt.OvirtContent.Of(volume.Slot),
-        Protected = volume.Slot.IsProtected() ? true : null,
+        Disk = disks.IdOf(volume)?.ToString(),
+        Part = NameOf(disks.PartOf(volume)),
+        Protected = disks.ProtectorsOf(volume) is [] ? null : true,
+        Temporary = volume.Slot.IsTemporary() ? true : null,
         Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
         Snapshot = !hasChildren && volume.Slot?.IsSnapshot() == true ? true : null,
         HalfMerged = volume.Tags.PartOf is not null ? true : null,
         Guest = volume.Slot.Guest(),
+    };
+
+    static string NameOf(DiskPart part) => part switch
+    {
+        DiskPart.Top => VolumePart.Top,
+        DiskPart.NamedParent => VolumePart.NamedParent,
+        DiskPart.Snapshot => VolumePart.Snapshot,
+        DiskPart.Retired => VolumePart.Retired,
+        DiskPart.Template => VolumePart.Template,
+        DiskPart.GuestRecord => VolumePart.GuestRecord,
+        _ => VolumePart.Unfinished,
     };
 
     static string State(VolumeInfo volume) =>

@@ -10,4 +10,16 @@ static class VolumeLookup
         VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + "."),
         _ => throw new InvalidOperationException("a closed set of resolutions"),
     };
+
+    /// <summary>Finds what a guest is to use. A disk's id can also be the UUID of its first snapshot, which only a reader can mean.</summary>
+    /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
+    public static VolumeInfo FindDisk(string reference, IReadOnlyList<VolumeInfo> volumes, bool readOnly = false)
+    {
+        var isUuid = Guid.TryParseExact(reference.Trim(), "D", out var address);
+        if (!isUuid || readOnly && volumes.Any(volume => volume.Uuid == address))
+        {
+            return Find(reference, volumes);
+        }
+        return DiskMap.Of(volumes).FindAddress(address) ?? Find(reference, volumes);
+    }
 }

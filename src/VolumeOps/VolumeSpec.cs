@@ -18,6 +18,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public bool IsFlat { get; init; }
 
+    /// <summary>The id of the volume's disk, unless the image UUID identifies it.</summary>
+    public Guid? Disk { get; init; }
+
     /// <inheritdoc cref="CreateVolumeRequest.Guest"/>
     public Guid? Guest { get; init; }
 
@@ -118,6 +121,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         var slot = IsFlat ? PlainSlot(domain, now).AsFlat() : PlainSlot(domain, now);
         slot = IsReplacement ? slot.AsSnapshot(slot.CreatedUnixSeconds) : slot;
         slot = Guest is { } guest ? slot.AsGuest(guest) : slot;
+        slot = slot.WithDiskId(Disk);
         return Amend?.Invoke(slot) ?? slot;
     }
 

@@ -49,7 +49,7 @@ public sealed class LongLivedDomainTests
         var all = (await new DirectoryPlace(share.Path).ReadOvirtAsync()).Volumes;
 
         Assert.Equal(OvfSample.Volume(1, 3), Assert.Single(all, volume => volume.Alias == "db").Uuid);
-        Assert.Equal(OvfSample.Volume(1, 3), Assert.Single(VolumeReference.TopsOf(OvfSample.Image(1), all)).Uuid);
+        Assert.Equal(OvfSample.Volume(1, 3), Assert.Single(DiskMap.Of(all).TopsIn(OvfSample.Image(1))).Uuid);
         var leftover = all.Single(volume => volume.Uuid == OvfSample.Volume(1, 2));
         Assert.Contains("a merge left it behind", Assert.Throws<Refusal>(() => GuestDisk.Usable(leftover, readOnly: false, all)).Message);
     }

@@ -31,14 +31,18 @@ static class PoolRoutes
             request with { Volume = volume }),
         new(Post, "/volumes/{volume}/changes", Role.Operator, (string volume, VolumeChange change) => change with { Volume = volume }),
         new PoolRoute(Delete, "/volumes/{volume}", Role.Operator,
-            (string volume, string? request, bool? wipe, bool? discard, bool? withSnapshots) =>
-                new DeleteVolumeRequest(volume, request, wipe ?? false, discard ?? false, withSnapshots ?? false))
+            (string volume, string? request, bool? wipe, bool? discard, bool? withSnapshots, bool? keepParents) =>
+                new DeleteVolumeRequest(volume, request, wipe ?? false, discard ?? false, withSnapshots ?? false)
+                {
+                    KeepParents = keepParents ?? false,
+                })
             .Sending<DeleteVolumeRequest>(it => new
             {
                 it.Volume,
                 it.Wipe,
                 Discard = it.Discard ? "true" : null,
                 WithSnapshots = it.WithSnapshots ? "true" : null,
+                KeepParents = it.KeepParents ? "true" : null,
                 it.Request,
             }),
         // This requires an admin, because the node reads the named source with its own privileges.

@@ -67,7 +67,7 @@ public static class OvirtNames
         {
             implied[top.Uuid] = Encoding.UTF8.GetByteCount(uppermost.Description) <= LongestInheritedBytes ? uppermost.Description
                 : DiskAlias.Rename("""{"DiskAlias":"","DiskDescription":""}""", alias);
-            implied[top.Uuid] = ProtectionLabel.Set(implied[top.Uuid], top.Slot.IsProtected());
+            implied[top.Uuid] = DiskLabel.SetId(ProtectionLabel.Set(implied[top.Uuid], top.Slot.IsProtected()), top.Slot.DiskId());
         }
         // The highest layer named by oVirt keeps its alias if it is the top, or if an overlay above it has a different alias.
         var ovirts = named.FindAll(IsNamedByOvirt);

@@ -14,6 +14,9 @@ public static class SnapshotLabel
     /// <summary>The temporary snapshot of <c>spm volume compact</c>.</summary>
     public const string Compaction = "spm-compact";
 
+    /// <summary>The start of the name of the content that a restore has replaced.</summary>
+    public const string Replaced = "replaced-";
+
     private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING";
 
     public static bool IsSnapshot(this VolumeSlot slot) => slot.Other(TimeKey) is not null;
@@ -38,7 +41,8 @@ public static class SnapshotLabel
     /// <summary>
     /// After the volume above is merged into a snapshot, the snapshot has that volume's contents, so it takes its name and time.
     /// </summary>
+    /// <remarks>A named parent keeps its name, but becomes the disk that was merged into it.</remarks>
     public static VolumeSlot MergedWith(this VolumeSlot lower, VolumeSlot upper) =>
         (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower)
-            .WithMerging(false).WithProtection(lower.IsProtected() || upper.IsProtected());
+            .WithMerging(false).WithProtection(lower.IsProtected() || upper.IsProtected()).WithDiskId(upper.DiskId() ?? lower.DiskId());
 }

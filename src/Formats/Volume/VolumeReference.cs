@@ -21,7 +21,7 @@ public abstract record VolumeResolution
     public sealed record Ambiguous(ImmutableArray<VolumeInfo> Volumes, string Text) : VolumeResolution;
 }
 
-/// <summary>Finds a volume by its UUID, a unique UUID prefix, or its disk's alias or image UUID.</summary>
+/// <summary>Finds a volume by its UUID, a unique UUID prefix, or its disk's alias or id.</summary>
 public static class VolumeReference
 {
     /// <summary>Shorter prefixes are rejected, because what they match would change too easily as volumes are created.</summary>
@@ -33,7 +33,7 @@ public static class VolumeReference
     private const int ShownAtMost = 10;
 
     /// <remarks>
-    /// A whole UUID comes first, then an exact alias, then an image or a prefix of a UUID. If two volumes match equally well, the
+    /// A whole UUID comes first, then an exact alias, then a disk's id or a prefix of a UUID. If two volumes match equally well, the
     /// answer is the list, never a guess: the command that follows may be <c>delete</c>.
     /// </remarks>
     public static VolumeResolution Resolve(string reference, IEnumerable<VolumeInfo> volumes)
@@ -52,7 +52,7 @@ public static class VolumeReference
 
         var named = all.Where(volume => volume.Alias == reference).ToImmutableArray();
         var candidates = !named.IsEmpty ? named
-            : [.. uuid != Guid.Empty ? TopsOf(uuid, all) : all.Where(volume => IsPrefix(reference, volume))];
+            : [.. uuid != Guid.Empty ? DisksOf(uuid, DiskMap.Of(all)) : all.Where(volume => IsPrefix(reference, volume))];
         return candidates switch
         {
             [var only] => new VolumeResolution.Found(only),
@@ -64,17 +64,14 @@ public static class VolumeReference
         };
     }
 
-    /// <remarks>A snapshot that outlived its disk is not a top, so that a guest cannot start on it under the disk's name.</remarks>
-    public static List<VolumeInfo> TopsOf(Guid image, IEnumerable<VolumeInfo> all)
+    /// <remarks>The UUID of an image without an owner matches all of its tops, so that the answer lists them.</remarks>
+    private static IEnumerable<VolumeInfo> DisksOf(Guid id, DiskMap disks)
     {
-        var layers = all.Where(volume => volume.Slot?.Image == image && volume.Mark?.Kind != LiveKind.Spare).ToList();
-        if (layers.Exists(layer => layer.Tags.MovedFrom is null))
+        if (disks.FindDisk(id) is { } top)
         {
-            // An abandoned move may have left an outdated copy with the same image UUID.
-            layers.RemoveAll(layer => layer.Tags.MovedFrom is not null);
+            return [top];
         }
-        return layers.FindAll(layer => !layer.Slot!.IsSnapshot() && !layer.Has(VolumeProblemKind.MergeLeftover)
-            && !layers.Exists(above => above.Parent == layer.Uuid));
+        return disks.TopsIn(id) is { Count: > 1 } several ? several : [];
     }
 
     /// <summary>Moving an alias between layers takes two writes, and both layers have it in between. The marked child then wins.</summary>

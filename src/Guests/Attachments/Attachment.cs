@@ -18,7 +18,7 @@ enum AttachmentState
 }
 
 /// <summary>One use of one disk on this host. It is recorded before the disk is activated, and removed after it is deactivated.</summary>
-/// <param name="Disk">The disk's identity, usually its image UUID; see <see cref="DiskLookup.IdOf"/>.</param>
+/// <param name="Disk">The disk's identity, usually its image UUID; see <see cref="DiskMap.AddressOf"/>.</param>
 /// <param name="Volume">The disk's top volume when it was last checked.</param>
 /// <param name="Guest">Where the guest is watched: a QMP socket or a <see cref="LibvirtAddress"/>; empty for none.</param>
 sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState State)

@@ -55,7 +55,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         {
             var busy = tasks.Running.SelectMany(task => task.Images).ToList();
             var all = await host.Volumes.ReadAsync();
-            var images = all.Where(volume => ids.Contains(volume.Uuid))
+            var images = ids.Select(DiskMap.Of(all).FindAddress).OfType<VolumeInfo>()
                 .Select(volume => volume.Slot?.Image ?? default).Concat(ids).ToList();
             var marked = all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image));
             if (marked is null && !busy.Exists(images.Contains))
@@ -318,7 +318,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     /// <summary>The caller must hold the disk's lock.</summary>
     async Task EndAsync(Attachment attachment)
     {
-        var top = DiskLookup.TryFind(attachment.Disk, await host.Volumes.ReadAsync());
+        var top = DiskMap.Of(await host.Volumes.ReadAsync()).FindAddress(attachment.Disk);
         var others = list.All.FindAll(other => other.Disk == attachment.Disk && other.Start != attachment.Start);
         var staysActive = attachment is { WasActive: true, State: AttachmentState.Writer or AttachmentState.Reader } || others.Count > 0;
         if (!staysActive && top is not null && (await host.Volumes.DisksAsync()).Contains(top.Uuid))

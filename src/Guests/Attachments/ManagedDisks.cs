@@ -36,10 +36,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             throw Refusal.Invalid(objection);
         }
         disks.RefuseUnready(needsHostId: true);
-        var (id, found) = await FindAsync(disk);
+        var (id, found) = await FindAsync(disk, request.ReadOnly);
         await sizes.TryRecordAsync(found);
         var all = await disks.SettledAsync([id], toWrite: !request.ReadOnly && !request.Incoming);
-        var top = DiskLookup.Find($"{id}", all);
+        var top = VolumeLookup.FindDisk($"{id}", all);
         var name = request.Qmp is { } qmp ? host.Guests.At(qmp).Name ?? Path.GetFileNameWithoutExtension(qmp) : null;
         await disks.AttachAsync(
             new AttachOrder(id, request.Qmp ?? "", request.ReadOnly, request.Incoming)
@@ -222,11 +222,11 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
 
     Attachment? Own(Guid disk) => disks.List.All.Find(one => one.Key == (disk, ""));
 
-    async Task<(Guid Id, VolumeInfo Top)> FindAsync(string disk)
+    async Task<(Guid Id, VolumeInfo Top)> FindAsync(string disk, bool readOnly = false)
     {
         var all = await host.Volumes.ReadAsync();
-        var top = DiskLookup.Find(disk, all);
-        return (DiskLookup.IdOf(top, all), top.Slot is null ? GuestDisk.Usable(top, readOnly: true, all) : top);
+        var top = VolumeLookup.FindDisk(disk, all, readOnly);
+        return (DiskMap.Of(all).AddressOf(top), top.Slot is null ? GuestDisk.Usable(top, readOnly: true, all) : top);
     }
 
     AttachmentReply Describe(Guid id, VolumeInfo top)

@@ -29,7 +29,7 @@ sealed class BackupAges : IBackupAges
     public IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes)
     {
         var disks = volumes.Select(BackedUpDisk.Of).ToHashSet();
-        var tops = volumes.Where(BackedUpDisk.IsTop).ToLookup(top => top.Image, BackedUpDisk.Of);
+        var tops = volumes.Where(VolumePart.IsTop).ToLookup(top => top.Image, BackedUpDisk.Of);
         lock (gate)
         {
             var known = Read<BackupAgeReply>(path).Select(age =>

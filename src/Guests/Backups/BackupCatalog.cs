@@ -68,7 +68,7 @@ sealed partial class BackupCatalog
     public BackedUpDisk DiskOf(VolumeReply volume)
     {
         var disk = BackedUpDisk.Of(volume);
-        return !BackedUpDisk.IsTop(volume) || backups.Exists(one => one.Disk == disk) ? disk
+        return !VolumePart.IsTop(volume) || backups.Exists(one => one.Disk == disk) ? disk
             : backups.DistinctBy(one => one.Disk).FirstOrDefault(one => one.Manifest.Volume == volume.Volume)?.Disk ?? disk;
     }
 

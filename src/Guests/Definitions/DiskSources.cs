@@ -104,18 +104,32 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     static bool MayBeInPool(DomainDisk disk) =>
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
 
-    /// <summary>A clone of a snapshot shares its image with the original, so only the alias tells them apart.</summary>
-    static VolumeInfo? Find(DomainDisk disk, Guid image, IReadOnlyList<VolumeInfo> all) =>
-        (disk.Element.Element("source")!.Attribute("branch") is null ? DiskLookup.TryFind(image, all) : null)
-        ?? (VolumeReference.TopsOf(image, all).FindAll(top => top.Alias == PortableXml.AliasOf(disk)) is [var only] ? only : null);
+    /// <remarks>Earlier releases recorded no id for a disk that shares its image, so only its alias identifies it.</remarks>
+    static VolumeInfo? Find(DomainDisk disk, Guid image, IReadOnlyList<VolumeInfo> all)
+    {
+        var (disks, source) = (DiskMap.Of(all), disk.Element.Element("source")!);
+        if (Guid.TryParse((string?)source.Attribute("disk"), out var id))
+        {
+            return disks.FindAddress(id) is { } volume ? disks.TopOf(volume) : null;
+        }
+        if (source.Attribute("branch") is null && disks.FindAddress(image) is { } found)
+        {
+            return found;
+        }
+        return disks.TopsIn(image).Where(top => top.Alias == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
+    }
 
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
-        var (element, id) = (new XElement(disk.Element), DiskLookup.IdOf(top, all));
+        var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
         var source = new XElement("source", element.Elements("source").Elements("seclabel"));
         source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
         source.SetAttributeValue("alias", top.Alias);
-        source.SetAttributeValue("branch", !disk.ReadOnly && id != top.Slot!.Image ? "yes" : null);
+        if (!disk.ReadOnly && id != top.Slot!.Image)
+        {
+            source.SetAttributeValue("branch", "yes");
+            source.SetAttributeValue("disk", id);
+        }
         element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "mirror").Remove();
         element.Add(source);
         return element;

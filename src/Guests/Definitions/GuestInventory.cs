@@ -29,7 +29,9 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, GuestFolder fo
     public async Task<List<string>> OwnersAsync(IReadOnlyList<string> images)
     {
         var all = await host.Volumes.ReadAsync();
-        var ids = all.Where(volume => images.Contains($"{volume.Slot?.Image}")).Select(volume => volume.Name).Concat(images).ToList();
+        var disks = DiskMap.Of(all);
+        var ids = all.Where(volume => images.Contains($"{volume.Slot?.Image}"))
+            .SelectMany(volume => new[] { volume.Name, $"{disks.AddressOf(volume)}" }).Concat(images).ToList();
         // The published files cover the guests of other domains. Reading libvirt's files saves a virsh call for each of its domains.
         string[] places = folder.HasLibvirt ? [folder.Location, "/etc/libvirt/qemu", "/run/libvirt/qemu"] : [folder.Location];
         var known = store.Seen.Select(guest => guest.Volume.Uuid).ToHashSet();

@@ -166,8 +166,8 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
     }
 
     async Task<bool> SharesDiskAsync(RegisteredGuest guest, DomainXml starting) =>
-        PortableXml.WritableDisks(await sources.MakePortableAsync(starting)).Select(PortableXml.ImageOf)
-            .Intersect(PortableXml.WritableDisks(guest.Definition).Select(PortableXml.ImageOf)).Any();
+        PortableXml.WritableDisks(await sources.MakePortableAsync(starting)).Select(PortableXml.IdOf)
+            .Intersect(PortableXml.WritableDisks(guest.Definition).Select(PortableXml.IdOf)).Any();
 
     FirmwareState? ChangedState(RegisteredGuest guest, Run run)
     {

@@ -17,6 +17,10 @@ static class PortableXml
     public static Guid? ImageOf(DomainDisk disk) =>
         Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("image"), out var image) ? image : null;
 
+    /// <summary>The disk's id, which differs from its image if it was created on another disk's snapshot.</summary>
+    public static Guid? IdOf(DomainDisk disk) =>
+        Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("disk"), out var id) ? id : ImageOf(disk);
+
     public static string? AliasOf(DomainDisk disk) => (string?)disk.Element.Element("source")?.Attribute("alias");
 
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>

@@ -9,8 +9,9 @@ static class DefinedGuests
     public static List<string> Using(DiskSummary disk)
     {
         // The content that a restore has replaced shares its image with the disk.
-        var own = disk.Top.Snapshot == true ? disk.Top.Volume : disk.Top.Image;
-        string[] uuids = [own, disk.Top.Volume, .. disk.Snapshots.Select(snapshot => snapshot.Volume)];
+        var own = VolumePart.Of(disk.Top) == VolumePart.Retired ? disk.Top.Volume : disk.Top.Disk ?? disk.Top.Image;
+        var snapshots = disk.Snapshots.Where(snapshot => snapshot.Disk == disk.Top.Disk);
+        string[] uuids = [own, disk.Top.Volume, .. snapshots.Select(snapshot => snapshot.Volume)];
         try
         {
             // Device-mapper doubles the dashes of a UUID.

@@ -19,7 +19,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         var all = await host.Volumes.ReadAsync();
         var domain = await Virsh.CurrentAsync(request.Domain ?? "");
         var tops = (request.Volumes ?? throw Refusal.Invalid("'volumes' is missing.")).ToDictionary(
-            one => one.Key, one => GuestDisk.Usable(DiskLookup.Find(one.Value ?? "", all), readOnly: false, all));
+            one => one.Key, one => GuestDisk.Usable(VolumeLookup.FindDisk(one.Value ?? "", all), readOnly: false, all));
         var pairs = domain.Disks.Where(disk => disk.Layers.Count > 0 && tops.ContainsKey(disk.Target))
             .Select(disk => (Disk: disk, Top: tops[disk.Target])).ToList();
         if (pairs.Count != tops.Count || domain.IsRunning == (request.Step == "define"))
@@ -44,7 +44,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         {
             // A running disk keeps its cache mode, and the page cache would hide from QEMU that a mapped volume is full.
             var route = disk.BypassesCache ? DataRoute.Managed : DataRoute.Socket;
-            var id = DiskLookup.IdOf(top, all);
+            var id = DiskMap.Of(all).AddressOf(top);
             var link = DiskLinks.NameOf(id, top);
             await disks.AttachAsync(new AttachOrder(id, "", ReadOnly: false, Incoming: false) { Route = route, Link = (link, 0) }, [top]);
             var layer = host.Volumes.Present(top);

@@ -39,7 +39,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <exception cref="Refusal">G6: a file has replaced a disk's path, so the guest and the backups would use different data.</exception>
     public void RefuseShadowing(DomainXml domain, List<string> files, IReadOnlyList<VolumeInfo> all)
     {
-        var paths = DiskLookup.All(all).Select(disk => links.PathOf(DiskLinks.NameOf(disk.Id, disk.Top)));
+        var disks = DiskMap.Of(all);
+        var paths = disks.Tops.Select(top => links.PathOf(DiskLinks.NameOf(disks.AddressOf(top), top)));
         if (paths.FirstOrDefault(files.Contains) is { } path)
         {
             throw Refusal.Conflict($"{path} is a local file that hides the pool's disk of that name. If it has the guest's data, run "
@@ -58,12 +59,13 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <returns>The current top volume of the disk that the element refers to; null if the disk does not exist.</returns>
     public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all)
     {
+        var disks = DiskMap.Of(all);
         foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
         {
-            var volume = DiskLookup.TryFind(id, all);
+            var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
             if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
             {
-                return isDisk || disk.Xml.ReadOnly ? volume : DiskLookup.TryFind(slot.Image, all) ?? volume;
+                return isDisk || disk.Xml.ReadOnly ? volume : disks.TopOf(volume) ?? volume;
             }
         }
         return null;
@@ -78,11 +80,13 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         var top = TopOf(disk, all) ?? throw Refusal.NotFound(
             $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; it may have been deleted. "
             + $"Remove it with 'virsh detach-disk {QemuDisk.Word(domain.Name)} {disk.Xml.Target} --config'.");
-        var chain = GuestDisk.Chain(top, all);
+        var (chain, disks) = (GuestDisk.Chain(top, all), DiskMap.Of(all));
+        bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
+            id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top));
         foreach (var (depth, (name, layer)) in disk.Names.Zip(disk.Layers).Index())
         {
             var volume = chain.ElementAtOrDefault(depth);
-            if (volume is null || name is not var (id, isDisk) || id != volume.Uuid && !(isDisk && id == volume.Slot?.Image))
+            if (volume is null || name is not var (id, isDisk) || !Names(id, isDisk, volume))
             {
                 throw Outdated(domain, disk, top, "names volumes that are no longer the disk's chain, so a snapshot could be overwritten");
             }

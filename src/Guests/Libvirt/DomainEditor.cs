@@ -15,7 +15,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         PlugDiskRequest request, Func<DomainXml, PoolDisk, Func<Task>, Task> attach, Func<Guid, string?, VolumeInfo, Task> adopt)
     {
         var all = await host.Volumes.ReadAsync();
-        var top = GuestDisk.Usable(DiskLookup.Find(request.Disk ?? "", all), request.ReadOnly || request.Cdrom, all);
+        var onlyReads = request.ReadOnly || request.Cdrom;
+        var top = GuestDisk.Usable(VolumeLookup.FindDisk(request.Disk ?? "", all, onlyReads), onlyReads, all);
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
         var stored = await StoredAsync(live.Uuid);
         DomainDisk? Same(DomainXml? domain) =>
@@ -60,7 +61,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var stored = await StoredAsync(live.Uuid);
         var isTarget = live.Disks.Concat(stored?.Disks ?? []).Any(disk => disk.Target == reference)
             && all.All(one => one.Alias != reference);
-        var top = isTarget ? null : DiskLookup.Find(reference, all);
+        var top = isTarget ? null : VolumeLookup.FindDisk(reference, all);
         PoolDisk? In(DomainXml? domain) => domain is null ? null : poolDisks.Of(domain)
             .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid);
 
@@ -134,8 +135,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     public async Task RelinkAsync(VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
         const string Definitions = "/etc/libvirt/qemu";
+        var disks = DiskMap.Of(all);
+        var (address, isTop) = (disks.AddressOf(top), disks.PartOf(top) == DiskPart.Top);
         bool NamesDisk(string text) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
-            && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{top.Slot!.Image}", StringComparison.Ordinal));
+            && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{address}", StringComparison.Ordinal));
 
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
         foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
@@ -145,7 +148,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
                 continue;
             }
             // The name of an external snapshot starts like its disk's, but does not end with the UUID.
-            foreach (var disk in stored.Disks.Where(disk =>
+            // R52: no guest writes to content that a restore has replaced, even if its definition still names that volume.
+            foreach (var disk in stored.Disks.Where(disk => isTop || disk.ReadOnly).Where(disk =>
                 disk.Layers is [{ Path: var path }, ..] && NamesDisk(Path.GetFileName(path)) && DomainDisks.EndsWithUuid(path)))
             {
                 await StoreAsync(stored, Renewed(disk, Element(top, all, disk.ReadOnly, null)));
@@ -223,7 +227,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             // Spell out the chain, because libvirt cannot resolve backing file names relative to an NBD socket.
             return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
         }
-        host.Links.Offer(name ??= DiskLinks.NameOf(DiskLookup.IdOf(top, all), top));
+        host.Links.Offer(name ??= DiskLinks.NameOf(DiskMap.Of(all).AddressOf(top), top));
         var element = LibvirtDisk.Element([layer with { Path = host.Links.PathOf(name) }]);
         element.Element("backingStore")!.Remove();
         return element;

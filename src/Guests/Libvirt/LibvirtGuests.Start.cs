@@ -66,7 +66,7 @@ sealed partial class LibvirtGuests
         var readOnly = disk.Xml.ReadOnly || disk.Above > 0 && top.Slot!.Role == VolumeRole.Shared;
         var depth = disk.Names.ToList().FindIndex(name => name is (_, true));
         var attachment = await disks.AttachAsync(
-            new AttachOrder(DiskLookup.IdOf(top, all), LibvirtAddress.Of(domain.Uuid), readOnly, incoming)
+            new AttachOrder(DiskMap.Of(all).AddressOf(top), LibvirtAddress.Of(domain.Uuid), readOnly, incoming)
             {
                 GuestName = domain.Name,
                 // Use the managed route only if the path leads through the device-mapper map that can hold I/O; a volume's own map would

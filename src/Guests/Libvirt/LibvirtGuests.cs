@@ -111,7 +111,7 @@ sealed partial class LibvirtGuests(
     {
         disks.RefuseUnready(needsHostId: false);
         var all = await host.Volumes.ReadAsync();
-        var top = DiskLookup.Find(request.Disk ?? "", all);
+        var top = VolumeLookup.Find(request.Disk ?? "", all);
         await (request.Guest is { } domain ? AdoptAsync(domain, request.GuestName, top) : Task.CompletedTask);
         try
         {
@@ -128,12 +128,13 @@ sealed partial class LibvirtGuests(
     public async Task<LibvirtReply> PublishAsync()
     {
         var all = await host.Volumes.ReadAsync();
-        var offered = DiskLookup.All(all).Where(disk => disk.Top.IsUsable && !host.Volumes.Present(disk.Top).IsSocket)
-            .Select(disk => DiskLinks.NameOf(disk.Id, disk.Top)).Where(name => !host.Links.IsForeign(host.Links.PathOf(name)));
+        var map = DiskMap.Of(all);
+        var offered = map.Tops.Where(top => top.IsUsable && map.PartOf(top) != DiskPart.GuestRecord && !host.Volumes.Present(top).IsSocket)
+            .Select(top => DiskLinks.NameOf(map.AddressOf(top), top)).Where(name => !host.Links.IsForeign(host.Links.PathOf(name)));
         host.Links.Create();
         host.Links.Inspect();
         offered.ToList().ForEach(host.Links.Offer);
-        var known = all.SelectMany(volume => new[] { volume.Uuid, volume.Slot?.Image ?? default }).ToHashSet();
+        var known = all.SelectMany(volume => new[] { volume.Uuid, volume.Slot?.Image ?? default, map.AddressOf(volume) }).ToHashSet();
         host.Links.Prune((_, id, isLink) => isLink || known.Contains(id));
         return new LibvirtReply(host.Links.Folder);
     }
@@ -220,7 +221,7 @@ sealed partial class LibvirtGuests(
         {
             return;
         }
-        var (id, guest) = (DiskLookup.IdOf(top, await host.Volumes.ReadAsync()), LibvirtAddress.Of(domain));
+        var (id, guest) = (DiskMap.Of(await host.Volumes.ReadAsync()).AddressOf(top), LibvirtAddress.Of(domain));
         using var held = await disks.List.LockAsync(id);
         if (disks.List.All.FindAll(one => one.Disk == id) is var others && others.TrueForAll(one => one.Guest.Length == 0))
         {
@@ -239,7 +240,8 @@ sealed partial class LibvirtGuests(
         disks.RefuseUnready(needsHostId: false);
         var own = disks.List.All.FindAll(one => one.Guest == LibvirtAddress.Of(domain.Uuid));
         var all = found.Any(disk => disk.Above > 0) ? await host.Volumes.ReadAsync() : [];
-        var covered = found.Where(disk => disk.Above > 0).Select(disk => DomainDisks.TopOf(disk, all)?.Slot?.Image).ToList();
+        var covered = found.Where(disk => disk.Above > 0).Select(disk => DomainDisks.TopOf(disk, all)).OfType<VolumeInfo>()
+            .Select(DiskMap.Of(all).AddressOf).ToList();
         disks.List.Update(own, one => one with { IsCovered = one.State == AttachmentState.Writer && covered.Contains(one.Disk) });
         await EndAsync(LibvirtAddress.Of(domain.Uuid), own);
     }
@@ -277,7 +279,7 @@ sealed partial class LibvirtGuests(
             // Grant access to the new sockets first. QEMU reads an image with bitmaps in order to describe it, so the watch cannot connect
             // until QEMU can open them.
             var all = await host.Volumes.ReadAsync();
-            Admit(own.Select(one => DiskLookup.TryFind(one.Disk, all)).OfType<VolumeInfo>()
+            Admit(own.Select(one => DiskMap.Of(all).FindAddress(one.Disk)).OfType<VolumeInfo>()
                 .SelectMany(top => SnapshotList.ChainOf(top, all)).Where(volume => host.Find(volume.Uuid) is not null));
         }
     }
@@ -320,7 +322,7 @@ sealed partial class LibvirtGuests(
         open = [.. (await session.PollAsync(null, PollScope.None, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
         foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
         {
-            if (DiskLookup.TryFind(one.Disk, all) is { } top && open.Contains(top.Uuid))
+            if (DiskMap.Of(all).FindAddress(one.Disk) is { } top && open.Contains(top.Uuid))
             {
                 disks.List.Update([one], merged => merged with { Volume = top.Uuid });
                 continue;

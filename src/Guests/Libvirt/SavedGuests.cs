@@ -53,7 +53,7 @@ sealed class SavedGuests(LiveHost host, string folder)
             var all = await host.Volumes.ReadAsync();
             foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
             {
-                disks = DiskLookup.TryFind(disk, all) is { } top ? disks.SetItem(disk, await ContentOfAsync(top, all)) : disks;
+                disks = DiskMap.Of(all).FindAddress(disk) is { } top ? disks.SetItem(disk, await ContentOfAsync(top, all)) : disks;
             }
             Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasEnded = true } : now);
         }
@@ -95,7 +95,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
         foreach (var top in tops)
         {
-            if (run.Disks.GetValueOrDefault(DiskLookup.IdOf(top, all)) != await ContentOfAsync(top, all))
+            if (run.Disks.GetValueOrDefault(DiskMap.Of(all).AddressOf(top)) != await ContentOfAsync(top, all))
             {
                 return $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save";
             }

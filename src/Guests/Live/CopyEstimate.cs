@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 

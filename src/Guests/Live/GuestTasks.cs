@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;

@@ -1,5 +1,4 @@
 using OvirtSpm.Linux.Processes;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 

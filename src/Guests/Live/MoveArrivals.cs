@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 

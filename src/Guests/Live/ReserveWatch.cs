@@ -1,4 +1,3 @@
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 

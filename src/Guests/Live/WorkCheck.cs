@@ -1,5 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live;
 

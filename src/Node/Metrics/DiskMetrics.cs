@@ -13,8 +13,10 @@ static class DiskMetrics
     {
         var finished = volumes.Where(volume => volume is { Slot: not null, Tags.Initializing: false }).ToDictionary(volume => volume.Name);
         var parents = finished.Values.Select(volume => volume.Parent).ToHashSet();
+        var map = DiskMap.Of(finished.Values);
+        var described = finished.Values.Select(one => VolumeDescription.Describe(one, map, parents.Contains(one.Uuid), 0, []));
         // Prometheus rejects duplicate series, and two clones of a snapshot can have the same image and name.
-        var disks = DiskSummary.Of([.. finished.Values.Select(one => VolumeDescription.Describe(one, parents.Contains(one.Uuid), 0, []))])
+        var disks = DiskSummary.Of([.. described])
             .Select(disk => (Labels: LabelsOf(disk.Top), Disk: disk)).DistinctBy(one => one.Labels).ToList();
         var page = new StringBuilder();
         Gauge("spm_disk_size_bytes", "Virtual size of a disk.", disk => disk.Top.VirtualSizeBytes);

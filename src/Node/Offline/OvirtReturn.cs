@@ -40,7 +40,7 @@ static class OvirtReturn
         {
             return "was deleted or moved between domains";
         }
-        var tops = VolumeReference.TopsOf(disk.Image, layers.Values);
+        var tops = DiskMap.Of(layers.Values).TopsIn(disk.Image);
         foreach (var top in tops)
         {
             var chain = OvirtNames.LayersOf(top, layers.GetValueOrDefault);

@@ -80,7 +80,7 @@ sealed class BackupSelection(
         var (chosen, unmatched) = (new List<VolumeReply>(), excluded.ToHashSet());
         foreach (var top in tops)
         {
-            var image = BackedUpDisk.IsTop(top) ? top.Image : null;
+            var image = VolumePart.IsTop(top) ? top.Image : null;
             var guests = defined.Where(guest => guest.Sources.Contains(top.Volume, StringComparison.Ordinal)
                     || image is not null && guest.Sources.Contains(image, StringComparison.Ordinal))
                 .Select(guest => guest.Name).Append(watchedAs(top)).OfType<string>().ToList();

@@ -28,10 +28,13 @@ static class DiskDeleteVerb
             var deleted = (await call.RunAsync("deleting", request)).Deleted!;
             call.Print(deleted, $"deleted {noun} '{disk.Name}', {SizeText.Format(deleted.FreedBytes)} freed");
             var left = disk.Snapshots is [] ? [] : (await call.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume);
-            disk.Snapshots.IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
+            SnapshotsOf(disk).IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
                 .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard")).ToList().ForEach(DiskOutput.Note);
         }).In(DomainScope.Of(reference));
     }
+
+    static IEnumerable<DiskSnapshotReply> SnapshotsOf(DiskInfoReply disk) =>
+        disk.Snapshots.TakeWhile(one => one.Part != VolumePart.NamedParent);
 
     static void Confirm(DiskInfoReply disk, bool isConfirmed)
     {
@@ -43,8 +46,13 @@ static class DiskDeleteVerb
         {
             throw Refusal.Conflict($"disk '{disk.Name}' is in use by guest '{running}'. Stop that guest, or detach the disk from it.");
         }
-        var snapshots = disk.Snapshots is [] ? "" : $" and its snapshots {string.Join(", ", disk.Snapshots.Select(it => $"'{it.Name}'"))}";
+        var names = string.Join(", ", SnapshotsOf(disk).Select(it => $"'{it.Name}'"));
+        var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}";
         DiskOutput.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
+        if (disk.Snapshots.FirstOrDefault(one => one.Part == VolumePart.NamedParent) is { } parent)
+        {
+            DiskOutput.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
+        }
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
             DiskOutput.Note($"guest '{guest}' on {host} is defined with this disk, and will not start without it");

@@ -23,7 +23,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
                 : home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
         }
         // Two disks with one image UUID would have the same path.
-        var obstacle = volumes.Find(one => one.Image == backup.Image && (BackedUpDisk.IsTop(one) || one.Role == "template")) is { } there
+        var obstacle = volumes.Find(one => one.Image == backup.Image && (VolumePart.IsTop(one) || one.Role == "template")) is { } there
             ? $"'{there.Alias ?? there.Volume}' has the original's image UUID"
             : others.FirstOrDefault(other => other.Value is null) is { } silent
                 ? $"the original may still exist in domain '{silent.Domain.Name}', which is attached but does not respond" : null;
@@ -56,7 +56,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     {
         bool Matches(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
             : top.Image == backup.Image && (top.Alias == backup.Alias || top.Volume == backup.Volume);
-        return domains.SelectMany(home => home.Volumes.Where(BackedUpDisk.IsTop).Where(Matches).Select(top => (home, top))).ToList() switch
+        return domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches).Select(top => (home, top))).ToList() switch
         {
             [] => null,
             [{ top.Format: "tree" }] => throw Refusal.Invalid($"'{alias}' is a container's tree, not a disk."),

@@ -25,9 +25,8 @@ static class SnapshotVerbs
         try
         {
             var below = (await pool.AskAsync(new ListSnapshotsRequest(volume))).Snapshots;
-            // A manually created parent has its own alias rather than DISK@SNAPSHOT, and does not count as a leftover snapshot.
-            return below is [var newest, ..] && (await pool.AskAsync(new GetVolumeRequest(newest.Volume))).Alias?.Contains('@') == true
-                ? below : [];
+            return below is [var newest, ..]
+                && VolumePart.Of(await pool.AskAsync(new GetVolumeRequest(newest.Volume))) != VolumePart.NamedParent ? below : [];
         }
         catch (Refusal)
         {

@@ -8,7 +8,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
 {
     public const string Kind = "drain-device";
 
-    const string Snapshot = "spm-drain";
+    static readonly TemporarySnapshot Snapshot = new("spm-drain");
 
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
@@ -62,8 +62,13 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
     {
         try
         {
-            return await TryRunAsync(new GuestWork.Snapshot(Snapshot, "off") { Disks = [disk] }) ? null
-                : "No watched guest runs on it: deactivate it.";
+            var before = await new DiskCatalog(node).SummaryAsync(disk);
+            if (!await TryRunAsync(new GuestWork.Snapshot(Snapshot.FreeNameIn(before), "off") { Disks = [disk] }))
+            {
+                return "No watched guest runs on it: deactivate it.";
+            }
+            await TemporarySnapshot.LabelAsync(node, before.Top);
+            return null;
         }
         catch (Refusal refused)
         {
@@ -74,13 +79,13 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
     /// <summary>Merges the temporary snapshots downwards, which restores each disk's original UUID and format.</summary>
     async Task MergeSnapshotsAsync()
     {
-        var volumes = await node.AskAsync(new ListVolumesRequest(), null, stop);
-        foreach (var snapshot in volumes.Where(volume => volume.Alias?.EndsWith($"@{Snapshot}", StringComparison.Ordinal) == true))
+        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, stop)).Where(disk => VolumePart.IsTop(disk.Top));
+        foreach (var disk in disks)
         {
-            if (volumes.FirstOrDefault(volume => volume.Image == snapshot.Image && volume.Role == "leaf" && volume != snapshot) is { } top
-                && !await TryRunAsync(new GuestWork.Merge(Snapshot) { Disks = [top.Volume] }))
+            if (disk.Snapshots.Where(Snapshot.Is).Select(DiskSummary.SnapshotName).FirstOrDefault() is { } name
+                && !await TryRunAsync(new GuestWork.Merge(name) { Disks = [disk.Top.Volume] }))
             {
-                await node.AskAsync(new VolumeChange.DeleteSnapshot(Snapshot) { Volume = top.Volume }, null, stop);
+                await node.AskAsync(new VolumeChange.DeleteSnapshot(name) { Volume = disk.Top.Volume }, null, stop);
             }
         }
     }

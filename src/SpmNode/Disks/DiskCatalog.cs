@@ -64,7 +64,7 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
             [.. guests[disk.Top.Volume].Distinct()], disk.Hosts, disk.Top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
             [.. disk.Snapshots.Select(one => new DiskSnapshotReply(
                 DiskSummary.SnapshotName(one), one.Volume, one is { HalfMerged: true, State: "ready" } ? "half merged" : one.State,
-                one.VirtualSizeBytes, one.AllocatedBytes))],
+                one.VirtualSizeBytes, one.AllocatedBytes) { Part = one.Part })],
             disk.Top.Format, disk.Top.Protected == true) { Content = disk.Top.Content })];
     }
 }

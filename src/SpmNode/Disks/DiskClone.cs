@@ -3,7 +3,7 @@ namespace OvirtSpm.SpmNode.Disks;
 /// <summary>Copies a disk or one of its snapshots. A guest writes to a temporary snapshot meanwhile.</summary>
 sealed class DiskClone(DiskRunner runner)
 {
-    const string Snapshot = "spm-clone";
+    static readonly TemporarySnapshot Snapshot = new("spm-clone");
 
     public async Task<VolumeReply> RunAsync(CloneDiskRequest asked)
     {
@@ -22,11 +22,11 @@ sealed class DiskClone(DiskRunner runner)
                 ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {disk.Name}'."));
         }
         var top = disk.Top;
-        if (Find(Snapshot) is not null)
+        if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
         {
             // An interrupted clone has left it, so its content is outdated.
-            var merged = await MergeAsync(top.Volume);
-            top = disk.Snapshots[0] == Find(Snapshot) ? merged : top;
+            var merged = await MergeAsync(top.Volume, DiskSummary.SnapshotName(left));
+            top = disk.Snapshots[0] == left ? merged : top;
         }
         if (pool is not NodeClient node || LocalDomain.Is((await node.StatusAsync()).Kind)
             || (await node.AskAsync(new ListSnapshotsRequest(top.Volume))).Host is null)
@@ -34,31 +34,33 @@ sealed class DiskClone(DiskRunner runner)
             return await CopyAsync(top);
         }
         var quiet = new DiskRunner(pool, new DiskProgress(), runner.Stop);
-        var above = (await quiet.RunAsync(new SnapshotDiskRequest(Snapshot) { Disk = top.Volume })).Result?.Volume ?? disk.Name;
+        var snapshot = Snapshot.FreeNameIn(disk);
+        var above = (await quiet.RunAsync(new SnapshotDiskRequest(snapshot) { Disk = top.Volume })).Result?.Volume ?? disk.Name;
         try
         {
+            await TemporarySnapshot.LabelAsync(pool, top);
             return await CopyAsync(top);
         }
         finally
         {
-            await TryMergeAsync(above, top.Alias ?? above);
+            await TryMergeAsync(above, top.Alias ?? above, snapshot);
         }
     }
 
     /// <remarks>The merge also runs after a cancellation.</remarks>
-    async Task<VolumeReply> MergeAsync(string top) => Cli.RunningGuest.ResultOf(
-        await new DiskRunner(runner.Pool, new(), CancellationToken.None).RunAsync(new DeleteSnapshotRequest(Snapshot) { Disk = top }));
+    async Task<VolumeReply> MergeAsync(string top, string snapshot) => Cli.RunningGuest.ResultOf(
+        await new DiskRunner(runner.Pool, new(), CancellationToken.None).RunAsync(new DeleteSnapshotRequest(snapshot) { Disk = top }));
 
-    async Task TryMergeAsync(string top, string name)
+    async Task TryMergeAsync(string top, string name, string snapshot)
     {
         try
         {
-            await MergeAsync(top);
+            await MergeAsync(top, snapshot);
         }
         catch (Exception failed) when (failed is Refusal or WorkCancelledException)
         {
             runner.Progress.Note(
-                $"warning: a temporary snapshot remains: {failed.Message} Delete it with 'spm snapshot delete {name} {Snapshot}'.");
+                $"warning: a temporary snapshot remains: {failed.Message} Delete it with 'spm snapshot delete {name} {snapshot}'.");
         }
     }
 }

@@ -19,12 +19,15 @@ sealed class DiskCompaction(DiskRunner runner)
         var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
         await (chain.Host is null ? EarlierSpm.RefuseAsync(node, "compacts only the disks of running guests") : Task.CompletedTask);
         await ReduceSnapshotsAsync(node, chain);
-        // An interrupted run has taken its snapshot already.
-        var left = chain.Snapshots.FirstOrDefault(one => one.Name == Snapshot);
-        runner.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
         runner.Progress.Step = (0, 0);
-        var above = left is not null ? top
-            : RunningGuest.ResultOf(await runner.RunAsync(new SnapshotDiskRequest(Snapshot, "off") { Disk = top.Volume }));
+        (top, var left) = await ResumeAsync(node, top);
+        runner.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
+        var above = top;
+        if (left is null)
+        {
+            above = RunningGuest.ResultOf(await runner.RunAsync(new SnapshotDiskRequest(Snapshot, "off") { Disk = top.Volume }));
+            await TemporarySnapshot.LabelAsync(node, top);
+        }
         runner.Progress.Step = (0, 1);
         try
         {
@@ -38,6 +41,28 @@ sealed class DiskCompaction(DiskRunner runner)
                 + $"partial copy with 'spm snapshot delete {above.Volume} {Snapshot}'.";
             throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
         }
+    }
+
+    /// <returns>The disk's top, and the snapshot of an interrupted run if the compaction can continue with it.</returns>
+    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(NodeClient node, VolumeReply top)
+    {
+        var disk = await new DiskCatalog(node).SummaryAsync(top.Volume);
+        if (disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == Snapshot) is not { } left)
+        {
+            return (top, null);
+        }
+        if (!new TemporarySnapshot(Snapshot).Is(left))
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' has a snapshot '{Snapshot}' that is not marked as temporary, and a compaction "
+                + $"needs that name. If you do not need it, run 'spm snapshot delete {top.Volume} {Snapshot}' first.");
+        }
+        if (left.Volume == top.Parent)
+        {
+            return (top, left);
+        }
+        // A newer snapshot lies above it, so pulling it would not compact the layer that the guest writes to.
+        await runner.RunAsync(new DeleteSnapshotRequest(Snapshot) { Disk = top.Volume });
+        return (top, null);
     }
 
     /// <summary>R51: frees the unused space of the disk's snapshots. It runs first, because the copy may need that space.</summary>

@@ -127,7 +127,8 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         }
         return top.Role == "template" && !asked.Wipe && await IsLocalAsync()
             ? Done(asked.Request, "delete", await pool.AskAsync(new ForgetTemplateRequest(top.Volume)))
-            : await AskSpmAsync(new DeleteVolumeRequest(top.Volume, asked.Request, asked.Wipe, asked.Discard, WithSnapshots: true));
+            : await AskSpmAsync(
+                new DeleteVolumeRequest(top.Volume, asked.Request, asked.Wipe, asked.Discard, WithSnapshots: true) { KeepParents = true });
     }
 
     /// <summary>R24: the SPM recognizes a repeated deletion by its id alone.</summary>

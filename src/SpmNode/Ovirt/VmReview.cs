@@ -83,7 +83,7 @@ sealed class VmReview
                 : $"(image {disk.Image}) was deleted or moved after the OVF was written. Attach its domain, or {VmLimits.ByHand}";
         }
         var layers = holder.Images[disk.Image].Where(layer => !layer.Has(VolumeProblemKind.MergeLeftover)).ToList();
-        var tops = VolumeReference.TopsOf(disk.Image, layers);
+        var tops = DiskMap.Of(layers).TopsIn(disk.Image);
         if (layers.Find(layer => !layer.IsUsable) is { } broken)
         {
             return $"has the unusable volume {broken.Name}: {string.Join("; ", broken.Problems.Select(problem => problem.Text))}. "

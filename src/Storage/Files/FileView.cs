@@ -6,6 +6,7 @@ namespace OvirtSpm.Storage.Files;
 sealed class FileView(ImmutableArray<VolumeInfo> volumes)
 {
     readonly HashSet<Guid> parents = [.. volumes.Select(volume => volume.Parent)];
+    readonly DiskMap disks = DiskMap.Of(volumes);
 
     public ImmutableArray<VolumeInfo> Volumes => volumes;
 
@@ -26,7 +27,8 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
 
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
-        volume, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : volume.AllocatedBytes, activeOn);
+        volume, disks, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : volume.AllocatedBytes,
+        activeOn);
 
     /// <param name="controlArea">Provides the host names. If null, no users are reported.</param>
     public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? controlArea)

@@ -14,7 +14,8 @@ static class LocalDescription
     {
         var notes = volume.Notes;
         string[] users = volume.Use switch { VolumeUse.None => [], VolumeUse.Read => [$"{host}, read-only"], _ => [host] };
-        return VolumeDescription.Describe(InfoOf(volume, domain), hasChildren: false, notes.SizeBytes == 0 ? volume.AllocatedBytes : notes.SizeBytes, users) with
+        var (info, maximumBytes) = (InfoOf(volume, domain), notes.SizeBytes == 0 ? volume.AllocatedBytes : notes.SizeBytes);
+        return VolumeDescription.Describe(info, DiskMap.Of([info]), hasChildren: false, maximumBytes, users) with
         {
             Parent = notes.Origin == Guid.Empty ? null : $"{notes.Origin}",
             Format = notes.Content == VolumeContent.Tree ? "tree" : "raw",

@@ -23,8 +23,9 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         {
             DiskProtection.Check(work.Find(top.Uuid) ?? top, "cannot be deleted");
             await RefuseBusyAsync(top);
-            snapshots = request.WithSnapshots ? SnapshotsOf(top) : [];
+            snapshots = request.WithSnapshots ? SnapshotsOf(top, request.KeepParents) : [];
             await RefuseActiveAsync(top, snapshots);
+            await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), work, deleted: top.Uuid);
             total = await remove(top, request, id, Step(0));
         }
         foreach (var (index, snapshot) in snapshots.Index())
@@ -33,7 +34,8 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             {
                 using var locked = work.LockLeaving(snapshot);
                 // The snapshot was unlocked until here, so it may have become a template or the parent of a new volume.
-                if (work.Find(snapshot.Uuid) is not { } now || !BelongsOnlyTo(top, now, child: null))
+                if (work.Find(snapshot.Uuid) is not { Slot.Role: not VolumeRole.Shared } now || now.Slot.IsProtected()
+                    || work.ChildrenOf(now) is not [])
                 {
                     break;
                 }
@@ -49,26 +51,18 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
         return total;
     }
 
-    /// <returns>The snapshots that belong only to this disk, newest first.</returns>
-    List<VolumeInfo> SnapshotsOf(VolumeInfo top)
+    /// <returns>The layers that belong only to this disk, newest first.</returns>
+    List<VolumeInfo> SnapshotsOf(VolumeInfo top, bool keepsParents)
     {
-        List<VolumeInfo> snapshots = [];
+        var disks = DiskMap.Of(work.Volumes);
         // The parent of an unfinished volume is the disk itself, and must be kept. Excluding a top with children also rules out a cycle.
         if (top.Tags.Initializing || work.ChildrenOf(top).Count > 0)
         {
-            return snapshots;
+            return [];
         }
-        for (var upper = top; work.Find(upper.Parent) is { } lower && BelongsOnlyTo(top, lower, upper.Uuid); upper = lower)
-        {
-            snapshots.Add(lower);
-        }
-        return snapshots;
+        bool IsKept(VolumeInfo layer) => layer.Slot.IsProtected() || keepsParents && disks.PartOf(layer) == DiskPart.NamedParent;
+        return [.. disks.OwnLayersOf(top).TakeWhile(layer => !IsKept(layer))];
     }
-
-    /// <param name="child">The only child that the layer may have.</param>
-    bool BelongsOnlyTo(VolumeInfo top, VolumeInfo layer, Guid? child) =>
-        layer.Uuid != Guid.Empty && layer.Slot is { Role: not VolumeRole.Shared } slot && slot.Image == top.Slot?.Image
-        && !slot.IsProtected() && work.ChildrenOf(layer).All(other => other.Uuid == child);
 
     /// <summary>
     /// Refuses before anything is deleted if a snapshot is active, so that the command can be repeated. Each deletion checks again.

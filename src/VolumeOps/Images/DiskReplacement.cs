@@ -19,7 +19,7 @@ sealed class DiskReplacement(ImageWork work)
         using var locked = work.Locks.Take([former.Uuid]);
         var disk = Check(former = work.Find(former.Name));
         VolumeSlot Retired(VolumeSlot slot, long time) =>
-            slot.AsSnapshot(time) with { Description = SnapshotLabel.Describe(disk, $"replaced-{former.Name[..8]}") };
+            slot.AsSnapshot(time) with { Description = SnapshotLabel.Describe(disk, SnapshotLabel.Replaced + former.Name[..8]) };
         ImageWork.RefuseOverfull(former, What, slot => Retired(slot, uint.MaxValue).Longest());
         await using var hold = await work.HoldAsync([former]);
         await work.RefuseCoveredAsync(former);
@@ -46,8 +46,8 @@ sealed class DiskReplacement(ImageWork work)
         var problem = slot is null ? "its metadata is not valid. Delete it, then restore the backup"
             : slot.Role == VolumeRole.Shared ? "it is a template"
             : !volume.Tags.IsUsable || volume.Tags.MovedFrom is not null || work.IsInUse(volume) ? "another operation on it is incomplete"
-            // Guests address snapshots, and clones that share an image, by volume UUID, which would still refer to the old content.
-            : VolumeReference.TopsOf(slot.Image, work.Volumes) is not [var top] || top.Uuid != volume.Uuid
+            // Guests of earlier releases address disks that share an image by volume UUID, which would still refer to the old content.
+            : DiskMap.Of(work.Volumes).TopsIn(slot.Image) is not [var top] || top.Uuid != volume.Uuid
                 ? "it is a snapshot, or shares its image with a clone. Restore the backup as a new disk" : null;
         return problem is null ? slot! : throw Refusal.Conflict($"volume {volume.Name} {What}: {problem}.");
     }

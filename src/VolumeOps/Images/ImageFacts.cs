@@ -7,7 +7,7 @@ sealed class ImageFacts(ImageWork work)
 {
     public async Task<VolumeInfo> SetAsync(VolumeInfo volume, VolumeChange.Set change)
     {
-        if (change is { Description: null, Legality: null, NextGeneration: false })
+        if (change is { Description: null, Legality: null, NextGeneration: false, Temporary: null })
         {
             throw Refusal.Invalid("no change was specified. Add --description, --legality or --next-generation.");
         }
@@ -40,9 +40,9 @@ sealed class ImageFacts(ImageWork work)
         }
         VolumeSlot Changed(VolumeSlot now)
         {
-            var next = now with { Description = change.Description ?? now.Description, Legality = legality ?? now.Legality };
+            var next = now.WithDescription(change.Description ?? now.Description) with { Legality = legality ?? now.Legality };
             next = change.SnapshotTime is { } taken ? next.AsSnapshot(taken) : next;
-            next = next.WithProtection(now.IsProtected());
+            next = change.Temporary is { } isTemporary && next.IsSnapshot() ? next.WithTemporary(isTemporary) : next;
             return change.NextGeneration || change.ExpectedGeneration is not null ? next.WithNextGeneration() : next;
         }
         if (change.Description is null)

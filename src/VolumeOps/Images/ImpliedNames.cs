@@ -14,8 +14,8 @@ static class ImpliedNames
             {
                 continue;
             }
-            var tops = VolumeReference.TopsOf(slot.Image, work.Volumes)
-                .FindAll(one => one.ImpliedDescription is not null || OvirtNames.IsNamedByOvirt(one));
+            var tops = DiskMap.Of(work.Volumes).TopsIn(slot.Image)
+                .Where(one => one.ImpliedDescription is not null || OvirtNames.IsNamedByOvirt(one)).ToList();
             if (tops is [var top] && OvirtNames.LayersOf(top, work.Find) is var layers
                 && HasImplied(layers) && layers.TrueForAll(layer => layer is { Mark: null, IsUsable: true } && !work.IsInUse(layer)))
             {
@@ -65,7 +65,7 @@ static class ImpliedNames
         }
     }
 
-    static VolumeInfo? Find(string reference, ImageWork work)
+    public static VolumeInfo? Find(string reference, ImageWork work)
     {
         try
         {

@@ -64,7 +64,8 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
         {
             return false;
         }
-        await DepartAsync(Movable(leaf), copy);
+        await DiskIds.StoreAsync(leaf, work);
+        await DepartAsync(Movable(work.Find(leaf.Name)), copy);
         return true;
     }
 

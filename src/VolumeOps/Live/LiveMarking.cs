@@ -129,6 +129,10 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             CheckJoin(upper, lower, asked.Pulls);
             ImageWork.RefuseOverfull(lower, "cannot be a merge target", slot => Prepared(slot).WithPartOf(upper.Uuid));
+            if (asked is { Pulls: true, DeletesSnapshot: false })
+            {
+                await DiskIds.SeparateAsync(lower, work);
+            }
             await MarkAsync(upper, (asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
                 : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" }).On);
         }

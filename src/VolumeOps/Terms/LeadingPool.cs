@@ -52,6 +52,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             await (isUrgent || request.OnlyReads ? parts : Full).Drift.BeforeAsync(request);
             GuestVolumeRules.Before(request, parts.Work);
             await DomainRules.BeforeAsync(request, parts.Work, area, clock);
+            await DiskIds.StoreAsync(request, parts.Work);
             await ImpliedNames.StoreAsync(request, parts.Work);
             return await parts.Handlers.AnswerAsync(request, progress, stop);
         }

@@ -41,7 +41,7 @@ public sealed class OvirtNameTests
             Assert.Equal(2, (await pool.SnapshotsAsync(name)).Count);
             await pool.SpmAsync(command.Replace("NAME", name).Replace("BASE", layers[0].Volume).Replace("MIDDLE", layers[1].Volume));
             var named = Assert.Single(await node.AskAsync(new ListVolumesRequest()), volume => volume.Alias == name);
-            Assert.Equal((true, named.Volume), (BackedUpDisk.IsTop(named), await FindAsync(name)));
+            Assert.Equal((true, named.Volume), (VolumePart.IsTop(named), await FindAsync(name)));
         }
 
         Assert.Equal((await ChainAsync("edited", "edited"))[1].Volume, await FindAsync("edited"));

@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Domain;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Guests.Live.Flows;
 

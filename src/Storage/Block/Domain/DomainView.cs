@@ -13,6 +13,8 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     ILookup<string?, VolumeInfo> ByAlias => field ??= Volumes.ToLookup(volume => volume.Alias);
 
+    DiskMap Disks => field ??= DiskMap.Of(Volumes);
+
     HashSet<Guid> Parents => field ??= [.. Volumes.Select(volume => volume.Parent).Where(parent => parent != Guid.Empty)];
 
     public static Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group) =>
@@ -103,7 +105,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
-        VolumeDescription.Describe(volume, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
+        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
 
     /// <summary>The nominal size, or the allocation of a thin volume that has outgrown it.</summary>
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) =>

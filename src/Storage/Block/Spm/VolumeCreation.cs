@@ -113,6 +113,7 @@ sealed class VolumeCreation(
         DomainRules.Admit(work.Rules, wanted, origin);
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);
+        wanted = DiskIds.Label(wanted, origin, work);
         if (origin is ImageOrigin.On { Parent: { Slot.Role: VolumeRole.Leaf } parent })
         {
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });

@@ -1,0 +1,113 @@
+namespace OvirtSpm.VolumeOps.Images;
+
+/// <summary>R52: stores the ids of disks before a change of their image could pass one to another disk.</summary>
+/// <remarks>
+/// Each label is one atomic write of an id that the disk already has, so an interruption needs no recovery. In an image without an owner,
+/// it can leave the image UUID with the disk that the request named.
+/// </remarks>
+static class DiskIds
+{
+    const string What = "cannot be labeled with the id of its disk";
+
+    /// <summary>Labels the branches that earlier releases created in the images that the request changes.</summary>
+    public static async Task StoreAsync(IPoolRequest request, ImageWork work)
+    {
+        foreach (var volume in ChangedBy(request).Select(reference => ImpliedNames.Find(reference, work)).OfType<VolumeInfo>())
+        {
+            // These two requests can make room in a slot, so a full slot must not refuse them.
+            var isRequired = request is not (VolumeChange.Rename or VolumeChange.Set);
+            await StoreAsync(volume, work, isRequired, isCondemned: request is DeleteVolumeRequest);
+        }
+    }
+
+    /// <summary>Labels the branches of a volume's image, the volume's own last.</summary>
+    /// <param name="isCondemned">The volume is about to be deleted, and needs no label itself.</param>
+    public static async Task StoreAsync(VolumeInfo volume, ImageWork work, bool isRequired = true, bool isCondemned = false)
+    {
+        var disks = DiskMap.Of(work.Volumes);
+        foreach (var top in disks.UnlabeledBeside(volume).OrderBy(top => top.Uuid == volume.Uuid))
+        {
+            var id = disks.IdOf(top);
+            var isNeeded = !(isCondemned && top.Uuid == volume.Uuid);
+            if (isNeeded && (isRequired || ImageLabels.Fits(top.Slot!.WithDiskId(id))))
+            {
+                await LabelAsync(top, id, work);
+            }
+        }
+    }
+
+    /// <summary>Gives a new volume the label that it needs. The caller has locked its parent.</summary>
+    public static VolumeSpec Label(VolumeSpec wanted, ImageOrigin origin, ImageWork work)
+    {
+        // Live operations, restores and moves continue a disk, and copy its description.
+        if (wanted.Amend is not null || wanted.IsReplacement || origin is ImageOrigin.Arrival)
+        {
+            return wanted;
+        }
+        var disks = DiskMap.Of(work.Volumes);
+        var id = disks.TopsIn(wanted.Image) is [] ? (Guid?)null : wanted.Uuid;
+        if (origin is ImageOrigin.On { Parent: { Slot.Role: not VolumeRole.Shared } parent })
+        {
+            id = disks.LabelForOverlay(parent, wanted.Uuid, wanted.Alias);
+        }
+        if (id is null)
+        {
+            return wanted;
+        }
+        if (id == wanted.Uuid && disks.FindDisk(wanted.Uuid) is not null)
+        {
+            throw Refusal.Conflict($"{wanted.Uuid} is the id of another disk. Choose another uuid.");
+        }
+        var labeled = wanted with { Disk = id };
+        return ImageLabels.Fits(labeled.Slot(Guid.Empty, DateTimeOffset.MaxValue)) ? labeled : throw Refusal.Invalid(
+            $"the alias of volume {wanted.Name} leaves no room for the id of its disk. Choose a shorter one.");
+    }
+
+    /// <summary>Gives a parent an id of its own before it loses a child and becomes a disk beside the one that it was part of.</summary>
+    /// <param name="deleted">The volume that is about to be deleted, if any. A parent may inherit the id of that disk.</param>
+    public static async Task SeparateAsync(VolumeInfo? parent, ImageWork work, Guid? deleted = null)
+    {
+        if (parent?.Slot is not { Role: not VolumeRole.Shared } slot || slot.IsSnapshot())
+        {
+            return;
+        }
+        var disks = DiskMap.Of(work.Volumes);
+        if (disks.HolderOfIdOf(parent) is not { } holder || holder.Uuid == deleted)
+        {
+            return;
+        }
+        if (disks.IdOf(parent) == disks.IdOf(holder))
+        {
+            if (deleted is not null)
+            {
+                // The holder is based on this parent, which therefore stays one.
+                return;
+            }
+            // An unlabeled top would inherit the parent's new label.
+            await LabelAsync(holder, disks.IdOf(holder), work);
+        }
+        await LabelAsync(parent, disks.AddressOf(parent), work);
+    }
+
+    static async Task LabelAsync(VolumeInfo volume, Guid? id, ImageWork work)
+    {
+        if (volume.Slot.DiskId() != id)
+        {
+            ImageWork.RefuseOverfull(volume, What, slot => slot.WithDiskId(id).Longest());
+            await work.WriteSlotAsync(volume, slot => slot.WithDiskId(id));
+        }
+    }
+
+    static IEnumerable<string> ChangedBy(IPoolRequest request) => request switch
+    {
+        VolumeChange.CreateSnapshot asked => (asked.With ?? []).Prepend(asked.Volume).OfType<string>(),
+        VolumeChange.Resize or VolumeChange.Reduce => [],
+        VolumeChange { Volume: { } volume } => [volume],
+        CreateVolumeRequest { Parent: { } parent } => [parent],
+        DeleteVolumeRequest { Volume: { } volume } => [volume],
+        LiveStep.Overlays asked => asked.Layers.Select(layer => $"{layer.Disk}"),
+        LiveStep.Join asked => [$"{asked.Volume}"],
+        LiveStep.Departure asked => [$"{asked.Volume}"],
+        _ => [],
+    };
+}
