@@ -14,6 +14,10 @@ static class PlainText
     /// <summary>Further lines are indented, so that none of them looks like a message of its own.</summary>
     public static string Indented(string text) => Replace(text, keepLines: true).Replace("\n", "\n  ", StringComparison.Ordinal);
 
+    /// <summary>Replaces what XML cannot represent: most control characters, U+FFFE, U+FFFF and unpaired surrogates.</summary>
+    public static string Xml(string text) => string.Concat(text.EnumerateRunes()
+        .Select(one => one.Value is (< ' ' and not ('\t' or '\n' or '\r')) or 0xFFFE or 0xFFFF ? "\uFFFD" : one.ToString()));
+
     public static char Of(char one) => IsHarmless(one) ? one : '?';
 
     static string Replace(string text, bool keepLines) =>

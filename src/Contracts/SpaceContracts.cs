@@ -11,17 +11,18 @@ namespace OvirtSpm.Contracts;
 /// <param name="SecondsToFull">
 /// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated.
 /// </param>
-/// <param name="RefusesShortPrefixes">Commands that destroy data refuse a uuid prefix of under 8 characters.</param>
+/// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters.</param>
 /// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>
 /// <param name="State"><c>active</c>, or <c>closed</c> to new disks; null from an earlier release.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk.</param>
 /// <param name="Subclusters">New overlays have subclusters, so that a first write does not copy a whole cluster.</param>
+/// <param name="FormerNames">Names that disks have had, and that are therefore never taken as a UUID prefix.</param>
 public sealed record SpaceReply(
     long SizeBytes, long FreeBytes, long PromisedBytes, int? OvercommitPercent, long? PromiseLimitBytes, long ReserveBytes, int WarnPercent,
     string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0,
     bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
-    bool? Subclusters = null);
+    bool? Subclusters = null, IReadOnlyList<string>? FormerNames = null);
 
 /// <summary>Changes the pool's rules. A null field leaves that rule unchanged.</summary>
 /// <param name="OvercommitPercent">The limit on provisioned space, as a percentage of the pool's size; 0 for none.</param>
@@ -37,4 +38,8 @@ public sealed record SpaceReply(
 public sealed record SpaceRequest(
     int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,
     bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
-    bool? Subclusters = null) : IPoolRequest<SpaceReply>;
+    bool? Subclusters = null) : IPoolRequest<SpaceReply>
+{
+    /// <summary>A name that a disk is about to lose. Clients cannot set it.</summary>
+    internal string? FormerName { get; init; }
+}

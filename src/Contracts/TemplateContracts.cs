@@ -28,7 +28,8 @@ public sealed record FetchTemplateRequest(string Volume, string? Request = null)
 }
 
 /// <summary>Removes a template from this host. Its source and the volumes created from it are not affected.</summary>
-public sealed record ForgetTemplateRequest(string Template) : ILocalRequest, IPoolRequest<DeleteVolumeReply>;
+/// <param name="Request">The request id, which must stay the same on every retry; optional.</param>
+public sealed record ForgetTemplateRequest(string Template, string? Request = null) : ILocalRequest, IPoolRequest<DeleteVolumeReply>;
 
 /// <summary>Where a template comes from.</summary>
 /// <param name="Uri">The source address, with passwords removed.</param>

@@ -240,7 +240,8 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     public sealed record MakeTemplate : VolumeChange;
 
     /// <summary>Change the volume's alias.</summary>
-    public sealed record Rename(string Alias) : VolumeChange;
+    /// <param name="Unique">Refuse the change if another volume has this alias.</param>
+    public sealed record Rename(string Alias, bool? Unique = null) : VolumeChange;
 
     /// <summary>Merge the volume into its parent and delete it. Returns the parent.</summary>
     public sealed record Merge : VolumeChange;

@@ -11,13 +11,14 @@ static class JournalView
     {
         var reading = await controlArea.Journal.ReadAsync(text);
         var (log, state) = (reading.Log, reading.State());
+        var answers = state.Kept.Where(answer => answer.Request.Host != RequestId.NoteHost).ToList();
         return new JournalReply(
             log?.Header.Epoch ?? 0, log?.Header.Sequence ?? 0, log?.End.OffsetBytes ?? 0, log?.Blocks.Length ?? 0, log?.Header.PredecessorEnd?.ToString(),
             log?.Blocks.LastOrDefault(block => block.Commit is not null) is { Commit: { } commit } last
                 ? new JournalCommitReply(log.Header.Epoch, commit.Seqno, last != log.Unsettled || reading.LastHappened) : null,
             [.. state.Open.Select(o => new JournalOperationReply(o.Operation, Kind(o.Kind), $"{o.Volume}", o.FromBytes, o.ToBytes, o.Request?.ToString()))],
-            state.KeptCount,
-            [.. state.Kept.TakeLast(ShownAnswers).Select(a => new JournalAnswerReply(
+            answers.Count,
+            [.. answers.TakeLast(ShownAnswers).Select(a => new JournalAnswerReply(
                 $"{a.Request}", Kind(a.Kind), $"{a.Volume}", a.Outcome == OperationOutcome.Done ? "done" : "undone"))],
             [.. reading.Damage.Select(damage => damage.ToString())]);
     }

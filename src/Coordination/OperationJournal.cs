@@ -9,7 +9,7 @@ namespace OvirtSpm.Coordination;
 /// Only the pool's writer writes the journal. Records are written with a commit's texts and share their flush; pending records that belong
 /// to no commit are otherwise appended once a second. Any thread may read it.
 /// </remarks>
-sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading before) : ICommitJournal
+sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading before) : ICommitJournal, IRequestLog
 {
     readonly Lock gate = new();
     readonly JournalWriter writer = new(place.Geometry, place.Pool, epoch, before);
@@ -92,10 +92,12 @@ sealed class OperationJournal(JournalPlace place, ulong epoch, JournalReading be
             var ended = waiting.OfType<JournalRecord.Ended>().FirstOrDefault(e => e.Operation == operation?.Operation);
             var answer = operation is not null && ended is not null
                 ? new JournalRecord.Answered(request, operation.Kind, operation.Volume, ended.Outcome)
-                : writer.State.Find(request);
+                : waiting.OfType<JournalRecord.Answered>().LastOrDefault(a => a.Request == request) ?? writer.State.Find(request);
             return (answer, writer.State.IsForgotten(request), operation is not null && ended is null);
         }
     }
+
+    public void Keep(JournalRecord.Answered record) => Enqueue(record);
 
     /// <summary>Sets the records to be written with the next commit.</summary>
     public void Stage(ImmutableArray<JournalRecord> records)

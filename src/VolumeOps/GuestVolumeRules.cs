@@ -7,26 +7,6 @@ static class GuestVolumeRules
         RefusalCode.Denied, $"volume {volume.Name} is not a disk: it holds the definition of guest '{GuestLabel.NameOf(volume)}'. "
         + "An admin changes it with 'spm guest register', and removes it with 'spm guest unregister'.");
 
-    /// <summary>Checks the requests that change a volume without reading it.</summary>
-    public static void Before(IPoolRequest request, ImageWork work)
-    {
-        var reference = request switch
-        {
-            DeleteVolumeRequest asked => asked.Volume,
-            VolumeChange asked => asked.Volume,
-            ExtendVolumeRequest asked => asked.Volume,
-            _ => null,
-        };
-        try
-        {
-            _ = reference is null ? null : Disk(work.Find(reference));
-        }
-        catch (Refusal unknown) when (unknown.Code != RefusalCode.Denied)
-        {
-            // The handler reports this, or recognizes a repeated request.
-        }
-    }
-
     /// <summary>The source of a move supplies the slot, and an operator chooses the source.</summary>
     public static void Admit(ImageOrigin origin)
     {

@@ -6,7 +6,7 @@ namespace OvirtSpm.VolumeOps;
 /// refusals of this term are cached, so that a duplicate cannot take effect after the caller saw a refusal. An id that was never answered
 /// counts as new. A request without an id is executed each time, and relies on absolute sizes and client-chosen UUIDs.
 /// </remarks>
-sealed class RequestDeduplicator(OperationJournal journal)
+sealed class RequestDeduplicator(IRequestLog journal)
 {
     const int RememberedRefusals = 1024;
 
@@ -17,8 +17,11 @@ sealed class RequestDeduplicator(OperationJournal journal)
 
     /// <param name="text">The request id as the client sent it; null for none.</param>
     /// <param name="again">Builds the reply to an already executed request from the volume's current state.</param>
+    /// <param name="kind">Null for a change that is not journaled as an operation.</param>
+    /// <param name="keepsRefusal">False if the request may be retried under its id after a refusal.</param>
     /// <exception cref="Refusal">The request was refused or rolled back, or its outcome is not known.</exception>
-    public async Task<T> AskAsync<T>(string? text, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
+    public async Task<T> AskAsync<T>(
+        string? text, OperationKind? kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again, bool keepsRefusal = true)
     {
         if (text is null)
         {
@@ -26,9 +29,7 @@ sealed class RequestDeduplicator(OperationJournal journal)
         }
         if (!RequestId.TryParse(text, out var id))
         {
-            throw Refusal.Invalid(
-                "the request id is malformed: expected HOST.LIFE.NUMBER, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. " +
-                "Omit it, or fix the client.");
+            throw Malformed();
         }
         Task<T> mine;
         lock (gate)
@@ -43,13 +44,22 @@ sealed class RequestDeduplicator(OperationJournal journal)
             }
             else
             {
-                underWay[id] = mine = OnceAsync(id, kind, act, again);
+                underWay[id] = mine = OnceAsync(id, kind, act, again, keepsRefusal);
             }
         }
         return await mine;
     }
 
-    async Task<T> OnceAsync<T>(RequestId id, OperationKind kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again)
+    public bool IsRunning(RequestId id)
+    {
+        lock (gate)
+        {
+            return underWay.ContainsKey(id);
+        }
+    }
+
+    async Task<T> OnceAsync<T>(
+        RequestId id, OperationKind? kind, Func<RequestId?, Task<T>> act, Func<Guid, Task<T>> again, bool keepsRefusal)
     {
         await Task.Yield(); // run outside the lock, after this task is registered
         try
@@ -64,13 +74,12 @@ sealed class RequestDeduplicator(OperationJournal journal)
                 { IsOpen: true } => throw Refusal.Unavailable(
                     $"request {id} was running when its SPM stopped, and the current SPM is completing it or rolling it back. " +
                     "Try again in a few seconds; 'spm journal show' shows what it is waiting for.").Because(FailoverReasons.SpmLost),
-                { IsForgotten: true } => throw Refusal.Conflict(
-                    $"request {id} is too old: its outcome is no longer stored. Check the volume, then use a new id."),
+                { IsForgotten: true } => throw TooOld(id),
                 _ => await act(id),
             };
         }
-        catch (Refusal refusal)
-            when (refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
+        catch (Refusal refusal) when (keepsRefusal
+            && refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
         {
             Remember(id, refusal);
             throw;
@@ -97,8 +106,14 @@ sealed class RequestDeduplicator(OperationJournal journal)
         }
     }
 
-    static bool IsKind(OperationKind done, OperationKind asked) =>
+    static bool IsKind(OperationKind done, OperationKind? asked) =>
         done == asked || (done, asked) is (OperationKind.ExtendRaw, OperationKind.Extend) or (OperationKind.RemoveWiped, OperationKind.Remove);
+
+    public static Refusal Malformed() => Refusal.Invalid(
+        "the request id is malformed: expected HOST.LIFE.NUMBER, e.g. 3.0f8fad5bd9cb469fa16570867728950e.17. Omit it, or fix the client.");
+
+    public static Refusal TooOld(RequestId id) =>
+        Refusal.Conflict($"request {id} is too old: its outcome is no longer stored. Check the volume, then use a new id.");
 
     public static Refusal OtherKind(RequestId id) =>
         Refusal.Invalid($"request id {id} was already used for another request. Use a new id.");

@@ -17,6 +17,7 @@ static class SpaceDescription
         Discards = request.Discard ?? now.Discards,
         UsesSubclusters = request.Subclusters ?? now.UsesSubclusters,
         MaxDiskBytes = request.MaxDiskBytes ?? now.MaxDiskBytes,
+        FormerNames = request.FormerName is { } name ? now.FormerNamesWith(name) : now.FormerNames,
     };
 
     public static SpaceReply Describe(PoolSpace space, SpaceWatch? watch = null) => new(
@@ -24,7 +25,8 @@ static class SpaceDescription
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
         space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null,
-        space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes, space.Rules.UsesSubclusters);
+        space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes, space.Rules.UsesSubclusters,
+        space.Rules.FormerNames is [] ? null : [.. space.Rules.FormerNames]);
 
     /// <exception cref="Refusal">The request changes nothing, or has an invalid value.</exception>
     public static void Check(SpaceRequest request, bool isOnLun = false)

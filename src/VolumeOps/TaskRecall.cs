@@ -5,7 +5,7 @@ static class TaskRecall
 {
     /// <param name="describe">Describes a volume's current state; null if it has been deleted.</param>
     /// <returns>Null if the journal has no record of the request.</returns>
-    public static TaskReply? Find(OperationJournal journal, RequestId id, Func<Guid, VolumeReply?> describe) => journal.Find(id) switch
+    public static TaskReply? Find(IRequestLog journal, RequestId id, Func<Guid, VolumeReply?> describe) => journal.Find(id) switch
     {
         { Answer: { } answer } => Of(id, answer, describe(answer.Volume)),
         { IsOpen: true } => new($"{id}", "", "", "running", 0, CanCancel: false),

@@ -1,4 +1,3 @@
-using OvirtSpm.Formats;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Leases;
 
@@ -58,8 +57,8 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         if (!Guid.TryParse(request.Volume, out var uuid) || uuid == Guid.Empty)
         {
             throw Refusal.Invalid(
-                $"'{Shown(request.Volume)}' is not a uuid. The client chooses the uuid, so that a repeated request creates only one " +
-                "volume.");
+                $"'{TextRules.Shown(request.Volume)}' is not a uuid. The client chooses the uuid, so that a repeated request creates " +
+                "only one volume.");
         }
         if (request.Now)
         {
@@ -73,7 +72,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         }
         if (request.Image is not null && !Guid.TryParse(request.Image, out _))
         {
-            throw Refusal.Invalid($"'{Shown(request.Image)}' is not the uuid of an image.");
+            throw Refusal.Invalid($"'{TextRules.Shown(request.Image)}' is not the uuid of an image.");
         }
         if (request.VirtualSizeBytes <= 0 || request.VirtualSizeBytes > DomainLimits.LargestDiskBytes)
         {
@@ -85,7 +84,8 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         {
             "cow" => VolumeFormat.Cow,
             "raw" => VolumeFormat.Raw,
-            _ => throw Refusal.Invalid($"format '{Shown(request.Format)}' is unknown; use 'cow' (thin qcow2) or 'raw' (preallocated)."),
+            _ => throw Refusal.Invalid(
+                $"format '{TextRules.Shown(request.Format)}' is unknown; use 'cow' (thin qcow2) or 'raw' (preallocated)."),
         };
         var wanted = new VolumeSpec(
             uuid,
@@ -98,7 +98,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         if (wanted.Alias is { } alias)
         {
             // Validate the alias before any extent is allocated.
-            RefuseBadAlias(alias, wanted.Slot(domain, DateTimeOffset.MaxValue));
+            TextRules.CheckAlias(alias, wanted.Slot(domain, DateTimeOffset.MaxValue));
         }
         return wanted;
     }
@@ -137,34 +137,4 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
         Format = Format,
         Allocation = Format == VolumeFormat.Cow ? VolumeAllocation.Sparse : VolumeAllocation.Preallocated,
     };
-
-    /// <param name="slot">The slot in which the alias would be stored.</param>
-    /// <exception cref="Refusal">The alias is invalid, does not fit, or would not read back unchanged.</exception>
-    public static void RefuseBadAlias(string alias, VolumeSlot slot)
-    {
-        if (string.IsNullOrWhiteSpace(alias) || alias != alias.Trim() || alias.Any(char.IsControl))
-        {
-            throw Refusal.Invalid(
-                $"alias '{Shown(alias)}' is not valid: an alias must be one non-empty line with no leading or trailing space. " +
-                "Choose another alias, or omit it.");
-        }
-        if (alias is "." or "..")
-        {
-            // These cannot be used as a URL path segment.
-            throw Refusal.Invalid($"alias '{alias}' is not valid: it cannot be used in requests. Choose another one.");
-        }
-        if ((slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]) is var error && error != SlotError.None)
-        {
-            throw Refusal.Invalid(
-                $"alias '{Shown(alias)}' of {alias.Length} characters does not fit in the volume's slot " +
-                $"({Explanation.Of(error, "")}). Choose a shorter one.");
-        }
-        if (DiskAlias.Of(DiskAlias.Describe(alias)) != alias)
-        {
-            throw Refusal.Invalid($"alias '{Shown(alias)}' contains invalid Unicode. Choose another one.");
-        }
-    }
-
-    static string Shown(string? text) =>
-        new([.. (text ?? "").Take(60).Select(c => char.IsControl(c) ? '?' : c), .. text?.Length > 60 ? "…" : ""]);
 }

@@ -1,6 +1,7 @@
 using System.Reflection;
 using OvirtSpm.Contracts;
 using OvirtSpm.Storage.Local;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Local.Tests;
 
@@ -74,15 +75,15 @@ public class TemplateTests(BtrfsDisk disk)
             && type != typeof(CreateVolumeRequest) && !type.IsAssignableTo(typeof(ArrivalRequest))))
         {
             var request = (IPoolRequest)Make(type);
-            if (TemplateRule.Allows(request))
+            if (request.OnlyReads || request is MeasureVolumeRequest || PartRules.AllowsOnTemplate(request, isLocal: true))
             {
                 continue;
             }
-            Assert.Equal(TemplateRule.Reason, (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool))).Reason);
+            Assert.Equal(PartRules.IsTemplate, (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool))).Reason);
             refused++;
         }
         Assert.True(refused >= 7, $"{refused} requests were tried");
-        Assert.Equal(TemplateRule.Reason, (await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AttachAsync("deb", readOnly: true))).Reason);
+        Assert.Equal(PartRules.IsTemplate, (await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AttachAsync("deb", readOnly: true))).Reason);
         Assert.Equal("new", (await pool.Pool.AskAsync(new VolumeChange.Rename("new") { Volume = "deb" })).Alias);
         await pool.CreateAsync("vm", parent: "new");
         await pool.Pool.AskAsync(new ForgetTemplateRequest("new"));
@@ -106,7 +107,14 @@ public class TemplateTests(BtrfsDisk disk)
     {
         var constructor = type.GetConstructors(BindingFlags.Instance | BindingFlags.Public).MaxBy(one => one.GetParameters().Length)!;
         var made = constructor.Invoke([.. constructor.GetParameters().Select(parameter =>
-            parameter.Name == "Volume" ? "deb" : parameter.ParameterType == typeof(string) ? "x" : parameter.ParameterType == typeof(long) ? 1L << 30 : parameter.HasDefaultValue ? parameter.DefaultValue : null)]);
+            parameter switch
+            {
+                { Name: "Volume" } => "deb",
+                { Name: "Request" } => null,
+                _ when parameter.ParameterType == typeof(string) => "x",
+                _ when parameter.ParameterType == typeof(long) => 1L << 30,
+                _ => parameter.HasDefaultValue ? parameter.DefaultValue : null,
+            })]);
         type.GetProperty("Volume")!.SetValue(made, "deb");
         return made;
     }

@@ -55,6 +55,29 @@ public class VolumeTests(BtrfsDisk disk)
     }
 
     [Fact]
+    public async Task The_next_owner_knows_the_request_ids_even_if_a_crash_lost_the_outcome()
+    {
+        var (path, client) = (await disk.NewDomainAsync(), $"0.{Guid.NewGuid():N}");
+        var creation = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "raw", "db", Request: $"{client}.1");
+        var deletion = new DeleteVolumeRequest("db", $"{client}.2");
+        await using (var first = await disk.OwnAsync(path))
+        {
+            await first.Pool.AskAsync(creation);
+            await first.Pool.AskAsync(deletion);
+            var file = $"{first.Store.KeptFolder}/requests";
+            await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file))[..^20]);
+        }
+        await using var next = await disk.OwnAsync(path);
+        var newer = await next.CreateAsync("db");
+
+        Assert.Equal(creation.Volume, (await next.Pool.AskAsync(deletion)).Volume);
+        Assert.Equal(RefusalCode.NotFound, (await Assert.ThrowsAsync<Refusal>(() => next.Pool.AskAsync(creation))).Code);
+        var other = await Assert.ThrowsAsync<Refusal>(() => next.Pool.AskAsync(deletion with { Volume = newer.Volume }));
+        Assert.Equal(RefusalCode.Invalid, other.Code);
+        Assert.Equal(newer.Volume, Assert.Single(await next.Pool.AskAsync(new ListVolumesRequest())).Volume);
+    }
+
+    [Fact]
     public async Task A_unique_alias_is_refused_to_a_second_volume_but_not_to_a_repeated_request()
     {
         await using var pool = await disk.OwnAsync();

@@ -90,6 +90,7 @@ static class ApiServer
             app.Use((context, next) => EnableForwardingAsync(forwarder, context, next));
         }
         app.Use((context, next) => ChooseHostAsync(node, context, next));
+        app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
         MapReading(app, node);
         PoolRoutes.Map(app, node);
         MapLocal(app, node);

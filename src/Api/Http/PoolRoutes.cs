@@ -22,6 +22,7 @@ static class PoolRoutes
         new(Get, "/volumes/{volume}/check", Role.Viewer, (string volume) => new CheckVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/measure", Role.Viewer, (string volume) => new MeasureVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/snapshots", Role.Viewer, (string volume) => new ListSnapshotsRequest(volume)),
+        new(Post, "/requests", Role.Operator, (RememberRequest request) => request),
         new(Post, "/live-steps", Role.Member, (LiveStep step) => step),
         new(Post, "/guest-volumes", Role.Member, (GuestVolumeRequest request) => request),
         new(Post, "/volumes", Role.Operator, (CreateVolumeRequest request) => request),
@@ -50,7 +51,8 @@ static class PoolRoutes
         new PoolRoute(Post, "/templates/{template}/fetch", Role.Operator, (string template, string? request) =>
             new FetchTemplateRequest(template, request))
             .Sending<FetchTemplateRequest>(it => new { Template = it.Volume, it.Request }),
-        new(Delete, "/templates/{template}", Role.Operator, (string template) => new ForgetTemplateRequest(template)),
+        new(Delete, "/templates/{template}", Role.Operator, (string template, string? request) =>
+            new ForgetTemplateRequest(template, request)),
         // The derived request comes first, because a client takes the first route that fits.
         new(Post, "/replicas", Role.Operator, (ReplicaRequest request, HttpContext http) => Checked(request, http)),
         new(Post, "/arrivals", Role.Operator, (ArrivalRequest request, HttpContext http) => Checked(request, http)),

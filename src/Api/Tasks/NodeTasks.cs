@@ -22,6 +22,12 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
                 "the request is incomplete: 'volume' is the volume to move, 'from' is the address of a node of the source pool.");
         }
         var (id, pool) = (Id(request.Request), leading());
+        // R24: a repeated creation may have drawn a new UUID.
+        if (board.Find(id) is { HasEnded: false } running
+            && (running.Kind != request.Kind || request is DeleteVolumeRequest or VolumeChange && running.Volume != request.Volume))
+        {
+            throw Refusal.Invalid($"request id {id} is in use by another request, a {running.Kind} of {running.Volume}. Use a new id.");
+        }
         return board.Begin(id, request.Kind, request.Volume, request.WhyNotCancelled, (progress, stop) =>
             request is ArrivalRequest asked ? ReceiveAsync(pool, asked, id, progress, stop) : request.WithId(id).AskAsync(pool, progress, stop));
     }

@@ -9,6 +9,9 @@ namespace OvirtSpm.Formats.Journal;
 /// <param name="Counter">The request's number within that process, starting at 1.</param>
 public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
 {
+    /// <summary>The host of the ids under which the journal keeps notes about requests. No real host has it.</summary>
+    public const int NoteHost = ushort.MaxValue - 1;
+
     /// <summary>The client that the counter belongs to.</summary>
     public (int Host, Guid Instance) Client => (Host, Instance);
 
@@ -36,6 +39,15 @@ public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
     /// retry.
     /// </summary>
     public RequestId AfterRollback() => this with { Instance = new Guid(SHA256.HashData(Instance.ToByteArray()).AsSpan(0, 16)) };
+
+    /// <summary>The id under which the journal keeps a further fact about this request.</summary>
+    public RequestId Note(string subject) => new(NoteHost, UuidOf($"{subject}\n{this with { Counter = 0 }}"), Counter);
+
+    /// <summary>The id under which the journal keeps the outcome of a guest's task.</summary>
+    public static RequestId OfOperation(ulong operation) => new(NoteHost, UuidOf($"operation\n{operation:x16}"), 1);
+
+    /// <summary>The operation number of the guest's task that has this idempotency key.</summary>
+    public static ulong OperationOf(Guid key) => BitConverter.ToUInt64(SHA256.HashData(key.ToByteArray()));
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Instance:N}.{Counter}");
 

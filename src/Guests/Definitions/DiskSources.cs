@@ -101,6 +101,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             host.Guests.At(address).Watch?.State is { Connected: true, RunStatus: "running" }, own.Exists(one => one.IsLeaving));
     }
 
+    /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>
+    static string? AliasInXml(VolumeInfo top) => top.Alias is { } alias ? PlainText.Xml(alias) : null;
+
     static bool MayBeInPool(DomainDisk disk) =>
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
 
@@ -116,7 +119,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         {
             return found;
         }
-        return disks.TopsIn(image).Where(top => top.Alias == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
+        return disks.TopsIn(image).Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
     }
 
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
@@ -124,7 +127,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
         var source = new XElement("source", element.Elements("source").Elements("seclabel"));
         source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
-        source.SetAttributeValue("alias", top.Alias);
+        source.SetAttributeValue("alias", AliasInXml(top));
         if (!disk.ReadOnly && id != top.Slot!.Image)
         {
             source.SetAttributeValue("branch", "yes");

@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
@@ -49,7 +49,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             throw Refusal.Invalid("the disk of a running guest can only move to a pool that has a node on the guest's host, "
                 + $"'{host.Membership.Identity.Name}'. {to} is not on that host.");
         }
-        var id = LiveMark.TaskOf(host.Id, BitConverter.ToUInt64(SHA256.HashData((asked.Id ?? Guid.NewGuid()).ToByteArray())));
+        var id = LiveMark.TaskOf(host.Id, RequestId.OperationOf(asked.Id ?? Guid.NewGuid()));
         try
         {
             return (All.Find(task => task.Id == id) ?? await StartAsync(asked, id)).Reply();
@@ -143,6 +143,10 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
 
     async Task<GuestTask> StartAsync(GuestWork asked, string id)
     {
+        foreach (var disk in asked.Disks ?? [])
+        {
+            await ShortPrefixRule.CheckAsync(host.Node(), disk);
+        }
         var check = new WorkCheck(host);
         var ended = All.Where(task => task.Ended.IsCompleted).ToHashSet();
         var all = await host.Volumes.ReadAsync();

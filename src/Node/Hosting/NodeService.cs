@@ -127,7 +127,8 @@ sealed class NodeService : INodeService
     {
         { OnlyReads: true } => await reading.AnswerAsync(request, progress, stop),
         ITaskRequest { IsLong: true } work => await tasks.EndOfAsync<TReply>(tasks.Begin(work)),
-        ExtendVolumeRequest { HostId: null } asked when await node.Volumes.IsActiveHereAsync(asked.Volume) => (TReply)(object)await node.Volumes.ExtendHereAsync(asked.Volume, asked.SizeBytes),
+        ExtendVolumeRequest { HostId: null } asked when await node.Volumes.IsActiveHereAsync(asked.Volume) =>
+            (TReply)(object)await ExtendHereAsync(asked),
         _ => await Leading().AskAsync(request, progress, stop),
     };
 
@@ -176,6 +177,12 @@ sealed class NodeService : INodeService
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    async Task<ExtendVolumeReply> ExtendHereAsync(ExtendVolumeRequest asked)
+    {
+        await ShortPrefixRule.CheckAsync(this, asked.Volume);
+        return await node.Volumes.ExtendHereAsync(asked.Volume, asked.SizeBytes);
+    }
 
     HookedPool Leading() => new(node.Pool
         ?? throw Refusal.NotLeader("this node is not the SPM, or its deadline has passed. Try again: the request then goes to the new SPM."), hooks, this);

@@ -10,6 +10,8 @@ sealed record NewDomain(
 {
     public bool IsQuickTakeover { get; init; }
 
+    public bool RefusesShortPrefixes { get; init; }
+
     /// <param name="watchdogSeconds">Null for the default of the kind.</param>
     public static NewDomain Default(int ioSeconds, int? watchdogSeconds) => new(
         Guid.NewGuid(), "", ioSeconds, watchdogSeconds ?? 60, "128M", Wipe: false, Wait: false, OneHost: false, Homes: null,

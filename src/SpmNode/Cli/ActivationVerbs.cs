@@ -137,11 +137,6 @@ static class ActivationVerbs
             { reference, force, domain, on, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            if (parsed.GetValue(force))
-            {
-                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => parsed.Location(domain) is { } local
-                    ? StorageKinds.Find(local).OpenReader() : CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20)));
-            }
             if (parsed.Location(domain) is { } place)
             {
                 VolumeOutput.PrintOne(

@@ -30,8 +30,6 @@ sealed class DiskCall(ParseResult parsed, CancellationToken stop)
 
     public IStoragePool Open(bool writes = false) => StorageKinds.OpenPool(parsed, Target, sectorSize, writes ? wait : null);
 
-    public Task CheckPrefixAsync(string disk) => ShortPrefix.CheckAsync(disk, () => Open());
-
     public async Task<T> AskAsync<T>(IPoolRequest<T> request)
     {
         await using var pool = Open(writes: !request.OnlyReads);

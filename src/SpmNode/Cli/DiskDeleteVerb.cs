@@ -16,7 +16,6 @@ static class DiskDeleteVerb
         var what = isTemplate ? "Delete a template that no disk depends on." : "Delete a disk and its snapshots.";
         return DiskCall.Define(new("delete", $"{what} Prompts for confirmation.") { reference, yes, wipe, discard }, async (parsed, call) =>
         {
-            await call.CheckPrefixAsync(parsed.GetValue(reference)!);
             var disk = await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(reference)!));
             if (isTemplate && (await call.AskAsync(new GetVolumeRequest(disk.Volume))).Role != "template")
             {

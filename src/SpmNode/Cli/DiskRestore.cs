@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Backups;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 
@@ -32,6 +33,10 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
             throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
                 + "Name the disk to replace with --alias and --domain, or omit --in-place.");
         }
+        if (alias is not null)
+        {
+            DiskCatalog.RefuseTakenName(alias, null, volumes);
+        }
         if (chosen is null)
         {
             var node = await Placement.ChooseAsync([.. others.Select(other => other.Domain)],
@@ -43,7 +48,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
             return await RecreateAsync(chosen, volumes);
         }
         Note($"creating a new disk, because {obstacle}" + (alias is null ? "; 'spm disk rename' gives it a name" : ""));
-        return await ImportAsync(chosen, NewVolume(alias));
+        return await ImportAsync(chosen, NewVolume(alias) with { Unique = alias is not null });
     }
 
     static void Note(string text) => Console.Error.WriteLine(PlainText.Line($"spm: {text}"));
@@ -75,7 +80,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         var restored = await ImportAsync(target, request with
         {
             Volume = uuid is null || volumes.Exists(one => one.Volume == uuid) ? request.Volume : uuid,
-            Image = backup.Image, Flat = backup.Flat == true && !target.IsLocal,
+            Image = backup.Image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
         });
         Note("the original is gone, so the restored disk has its image UUID"
             + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));

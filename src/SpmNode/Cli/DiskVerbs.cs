@@ -106,7 +106,8 @@ static class DiskVerbs
     {
         var top = await call.ReadAsync(disks => disks.FindAsync(parsed.GetValue(disk)!));
         var wanted = await call.ReadAsync(disks => disks.CheckNameAsync(parsed.GetValue(name), top.Volume));
-        call.Print(await call.AskAsync(new VolumeChange.Rename(wanted) { Volume = top.Volume }), $"renamed the disk to '{wanted}'");
+        var renamed = await call.AskAsync(new VolumeChange.Rename(wanted, Unique: true) { Volume = top.Volume });
+        call.Print(renamed, $"renamed the disk to '{wanted}'");
     }).In(DomainScope.Of(disk));
 
     static Command Snapshot()
@@ -126,7 +127,6 @@ static class DiskVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var request = new MoveDiskRequest(parsed.GetValue(to)!, RunningGuest.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
-            await ShortPrefix.CheckAsync(request.Disk, () => CommonOptions.NodeAt(parsed, url));
             await using var node = CommonOptions.NodeAt(parsed, url);
             var moved = RunningGuest.ResultOf(await DiskOutput.RunAsync("moving", parsed.GetValue(json), node, request, stop));
             Output.Print(parsed.GetValue(json), moved, PlainText.Line($"moved disk '{request.Disk}' to {request.To}"));

@@ -40,7 +40,6 @@ static class MoveVerb
                 (null, null, { } here, { } there) => (here, there),
                 _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };
-            await ShortPrefix.CheckAsync(volume, () => StorageKinds.OpenPool(parsed, (ends.Lun, ends.Url), sectorSize));
             var moved = await (ends.Url is not null
                 ? DiskOutput.ShowAsync("moving", asJson, progress =>
                     new DomainPair(from, to, progress, stop).MoveAsync(volume, RunningGuest.SpeedOf(parsed, speed)))

@@ -18,9 +18,10 @@ static class PoolCheck
         {
             return [Finding.Wrong("node", silent.Message)];
         }
+        var advice = await ShortPrefixesAsync(node);
         if (LocalDomain.Is(status.Kind))
         {
-            return [Finding.Fine("node", $"'{status.Name}' owns the domain"),
+            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. advice,
                 .. status.Warnings.Select(warning => Finding.Wrong("node", warning))];
         }
         var (own, others) = (hosts.First(host => host.HostId == status.HostId), hosts.Where(host => host.HostId != status.HostId && host.State == "live").ToList());
@@ -37,7 +38,23 @@ static class PoolCheck
             .. (await Task.WhenAll(others.Where(host => host is { Kind: "node", Tls: not (null or "no") }).Select(host => ClockAsync(node, host)))).OfType<Finding>(),
             Finding.Fine("hosts", others.Count switch { 0 => "no other host is running", 1 => "one other host is running", var more =>
                 $"{more} other hosts are running" }),
+            .. advice,
         ];
+    }
+
+    /// <summary>This is only advice, because scripts may rely on short prefixes.</summary>
+    static async Task<Finding[]> ShortPrefixesAsync(NodeClient node)
+    {
+        try
+        {
+            return (await node.AskAsync(new GetDomainRequest())).Space.RefusesShortPrefixes == true ? []
+                : [Finding.Fine("names", "a name such as 'db01' that no disk has is taken as a UUID prefix. Recommended, unless your "
+                    + "scripts use such prefixes: spm domain set --short-prefixes refuse")];
+        }
+        catch (Refusal)
+        {
+            return [];
+        }
     }
 
     /// <returns>Null if the host's clock is within the limit or cannot be read.</returns>

@@ -125,7 +125,6 @@ static class SnapshotVerbs
             + "and so are newer snapshots.") { disk, snapshot, yes }, async (parsed, call) =>
         {
             var (volume, name) = Named(parsed);
-            await call.CheckPrefixAsync(volume);
             var found = await call.AskAsync(new ListSnapshotsRequest(volume));
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
             if (!parsed.GetValue(yes))
@@ -151,7 +150,6 @@ static class SnapshotVerbs
         return DiskCall.Define(command, async (parsed, call) =>
         {
             var (volume, name) = Named(parsed);
-            await call.CheckPrefixAsync(volume);
             var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disk = volume };
             await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
         }).In(ScopeOf);

@@ -23,7 +23,7 @@ static class SpaceVerb
         var warn = new Option<string>("--warn") { Description = "warn when more than this percentage of the pool is allocated, e.g. 85%" };
         var prefixes = new Option<string>("--short-prefixes")
         {
-            Description = "allow or refuse: whether destructive commands accept a UUID prefix shorter than 8 characters",
+            Description = "allow or refuse: whether changes accept a UUID prefix shorter than 8 characters",
         }.AcceptOnlyFromAmong("allow", "refuse");
         var takeover = CommonOptions.Takeover();
         var state = new Option<string>("--state") { Description = "active, or closed to new disks, imports and incoming moves" };
@@ -142,7 +142,7 @@ static class SpaceVerb
         .. space.Subclusters == true ? (string[][])[["subclusters", "on for new overlays"]] : [],
         .. space.MaxDiskBytes is long largest and > DomainLimits.DefaultDiskLimitBytes
             ? (string[][])[["largest disk", SizeText.Format(largest)]] : [],
-        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused by destructive commands"]] : [],
+        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused"]] : [],
         .. space.Takeover is { } mode ? (string[][])[["takeover", $"{mode}: a silent SPM is deposed within seconds"]] : [],
         .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate
             ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last few minutes: full in about "

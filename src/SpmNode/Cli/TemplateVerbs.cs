@@ -150,11 +150,6 @@ static class TemplateVerbs
         {
             var (place, node) = CommonOptions.Target(parsed, lun, url);
             await using var pool = name == "list" && place is not null ? StorageKinds.Find(place).OpenReader() : Open((place, node));
-            if (name == "forget")
-            {
-                await ShortPrefix.CheckAsync(
-                    parsed.GetValue(reference)!, () => place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader());
-            }
             await act(pool, parsed, stop);
         });
         return command.In(arguments is [] ? _ => DomainScope.All : DomainScope.Of(reference));

@@ -2,9 +2,11 @@ using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Imports;
 using OvirtSpm.VolumeOps.Images;
+
 using static OvirtSpm.SpmNode.Imports.StagedImage;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -43,8 +45,14 @@ static class TransferVerbs
             var request = new CreateVolumeRequest(
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0, parsed.GetValue(become)!,
                 parsed.GetValue(alias), false, ids.Next());
-            using var image = new StagedImage(parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes, parsed.GetValue(json));
             var (domain, node) = CommonOptions.Target(parsed, lun, url);
+            // Only 'spm disk import' keeps names unique; the commands of 'spm volume' permit namesakes.
+            if (request.Alias is { } name && Synonyms.OriginalOf(parsed.CommandResult.Command) is not null)
+            {
+                request = request with { Unique = true };
+                await DiskCatalog.RefuseNameOnHostAsync(name, request.Volume, node);
+            }
+            using var image = new StagedImage(parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes, parsed.GetValue(json));
             var place = domain is null ? null : StorageKinds.Find(domain, parsed.GetValue(sectorSize));
             var volume = await new ImageImport(place, node, parsed.GetValue(wait), parsed.GetValue(json)).RunAsync(image, request, stop);
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));

@@ -376,10 +376,6 @@ static class VolumeVerbs
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var asked = read(parsed);
-            if (name is "delete" or "merge" or "collapse" or "template" or "set")
-            {
-                await ShortPrefix.CheckAsync(parsed.GetValue(reference)!, () => StorageKinds.OpenPool(parsed, target, sectorSize));
-            }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, writes ? wait : null);
             await act(pool, parsed, asked, stop);
         });

@@ -1,3 +1,6 @@
+using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps;
+
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Finds and describes the disks of a domain.</summary>
@@ -24,10 +27,40 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
 
     /// <param name="volume">The volume that is to get the name.</param>
     /// <returns>The name without surrounding blanks.</returns>
-    public async Task<string> CheckNameAsync(string? name, string volume) => string.IsNullOrEmpty(name = name?.Trim()) || name.Contains('@')
-        ? throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.")
-        : (await pool.AskAsync(new ListVolumesRequest())).Any(other => other.Alias == name && other.Volume != volume)
-            ? throw Refusal.Conflict($"a disk named '{name}' already exists. Choose another name.").Because("ALIAS_IN_USE") : name;
+    public async Task<string> CheckNameAsync(string? name, string volume)
+    {
+        if (string.IsNullOrEmpty(name = name?.Trim()) || name.Contains('@'))
+        {
+            throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.");
+        }
+        RefuseTakenName(name, volume, await pool.AskAsync(new ListVolumesRequest()));
+        await RefuseNameOnHostAsync(name, volume, (pool as NodeClient)?.Address);
+        return name;
+    }
+
+    /// <summary>A name addresses a disk in all domains of a host. A domain that does not answer the caller is skipped.</summary>
+    /// <param name="url">The address of the disk's own domain, which is not searched; null without a node.</param>
+    public static async Task RefuseNameOnHostAsync(string name, string volume, string? url)
+    {
+        if (url is null || DomainRoute.Current is not { } route || route.NameAt(url) is null)
+        {
+            return;
+        }
+        var others = route.All.Where(domain => domain.Url != url);
+        foreach (var answer in await DomainQuery.AskAsync(others, node => node.AskAsync(new ListVolumesRequest())))
+        {
+            RefuseTakenName(name, volume, answer.Value ?? [], $" in domain '{answer.Domain.Name}'");
+        }
+    }
+
+    /// <param name="volume">The volume that is to get the name.</param>
+    public static void RefuseTakenName(string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "")
+    {
+        if (volumes.Any(other => other.Alias == name && other.Volume != volume && other.State is not ("initializing" or "arriving")))
+        {
+            throw Refusal.Conflict($"a disk named '{name}' already exists{where}. Choose another name.").Because(UniqueNames.InUse);
+        }
+    }
 
     public async Task<DiskSummary> SummaryAsync(string disk)
     {

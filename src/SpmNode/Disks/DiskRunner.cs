@@ -57,8 +57,7 @@ sealed class DiskRunner(IStoragePool pool, DiskProgress progress, CancellationTo
         {
             CloneDiskRequest asked => new DiskClone(this).RunAsync(asked),
             CompactDiskRequest asked => new DiskCompaction(this).RunAsync(asked),
-            MoveDiskRequest asked => new DomainPair(Node.Address, Route().Get(asked.To ?? "").Url, progress, stop)
-                .MoveAsync(asked.Disk, asked.BytesPerSecond, needsSnapshots: true),
+            MoveDiskRequest asked => MoveAsync(asked),
             DrainDomainRequest asked => new DomainDrain(Route(), Node, progress, stop).RunAsync(asked),
             _ => new DeviceDrain(Node, ((DrainLunRequest)request).Device, stop).RunAsync(progress),
         };
@@ -104,6 +103,14 @@ sealed class DiskRunner(IStoragePool pool, DiskProgress progress, CancellationTo
         {
             TakeDetails(running.Reply);
         }
+    }
+
+    async Task<VolumeReply> MoveAsync(MoveDiskRequest asked)
+    {
+        var target = Route().Get(asked.To ?? "");
+        var pair = new DomainPair(Node.Address, target.Url, progress, stop);
+        await pair.RefuseNamesakeAsync(asked.Disk, target.Name);
+        return await pair.MoveAsync(asked.Disk, asked.BytesPerSecond, needsSnapshots: true);
     }
 
     static bool IsOfSpm(TaskReply task) => RequestId.TryParse(task.Task, out _);

@@ -5,6 +5,7 @@ using OvirtSpm.Formats.Journal;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.SpmNode.Disks;
 
@@ -35,6 +36,19 @@ sealed class DiskService(INodeService node, string self) : IDiskService
         if (request.Request is { } id && !RequestId.TryParse(id, out _))
         {
             throw Refusal.Invalid($"'{id}' is not a request id such as {DiskSteps.NewId()}. Correct it, or omit it.");
+        }
+        if (await new RepeatedRequests(own).FindAsync(request) is { } earlier)
+        {
+            return earlier;
+        }
+        foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
+        {
+            await ShortPrefixRule.CheckAsync(own, disk);
+        }
+        if (request is CreateDiskRequest)
+        {
+            // The new name is looked up in the host's other domains, too.
+            DomainRoute.Current = DomainRoute.Of(HostDomains.Read());
         }
         var task = await (DiskRunner.SequenceOf(request) is { } kind
             ? BeginAsync(caller, own, kind, request) : new DiskSteps(own).BeginAsync(request));
@@ -106,7 +120,12 @@ sealed class DiskService(INodeService node, string self) : IDiskService
         await using var own = TokenClient.OfUser(self);
         try
         {
-            return (await new DiskRunner(own, progress, stop).RunAsync(request)).Result ?? new object();
+            var result = (await new DiskRunner(own, progress, stop).RunAsync(request)).Result;
+            if (result is not null)
+            {
+                await new RepeatedRequests(own).FinishAsync(request, result);
+            }
+            return result ?? new object();
         }
         catch (WorkCancelledException step)
         {

@@ -126,17 +126,20 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
             return await DeletedBeforeAsync(asked) ?? throw Refusal.NotFound(gone.Message);
         }
         return top.Role == "template" && !asked.Wipe && await IsLocalAsync()
-            ? Done(asked.Request, "delete", await pool.AskAsync(new ForgetTemplateRequest(top.Volume)))
+            ? Done(asked.Request, "delete", await pool.AskAsync(new ForgetTemplateRequest(top.Volume, asked.Request)))
             : await AskSpmAsync(
                 new DeleteVolumeRequest(top.Volume, asked.Request, asked.Wipe, asked.Discard, WithSnapshots: true) { KeepParents = true });
     }
 
-    /// <summary>R24: the SPM recognizes a repeated deletion by its id alone.</summary>
+    /// <summary>
+    /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name. An SPM of an
+    /// earlier release answers with the outcome of the id's first use.
+    /// </summary>
     async Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked)
     {
         try
         {
-            return await AskSpmAsync(new DeleteVolumeRequest($"{Guid.NewGuid()}", asked.Request), waits: true);
+            return await AskSpmAsync(new DeleteVolumeRequest($"{RequestId.UuidOf(asked.Request!)}", asked.Request), waits: true);
         }
         catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
         {

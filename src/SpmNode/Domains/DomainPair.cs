@@ -2,6 +2,7 @@ using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.SpmNode.Domains;
 
@@ -28,6 +29,23 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
         });
         await (DomainRoute.Current is null ? Task.CompletedTask : RelinkAsync(moved));
         return moved;
+    }
+
+    /// <summary>Refuses to move a disk to a domain in which another disk has its name.</summary>
+    public async Task RefuseNamesakeAsync(string disk, string targetName)
+    {
+        // The move itself reports an unknown disk or a domain that does not answer.
+        var found = await DomainQuery.AskAsync([new DomainNode("", from)], node => node.AskAsync(new GetVolumeRequest(disk)));
+        if (found is not [{ Value: { Alias: { } name } top }])
+        {
+            return;
+        }
+        var there = await DomainQuery.AskAsync([new DomainNode("", to)], node => node.AskAsync(new ListVolumesRequest()));
+        if (there[0].Value?.Any(other => other.Alias == name && other.Image != top.Image) == true)
+        {
+            throw Refusal.Conflict($"disk '{name}' was not moved: a disk with that name already exists in domain '{targetName}'. "
+                + "Rename one of them with 'spm disk rename'.").Because(UniqueNames.InUse);
+        }
     }
 
     /// <summary>Copies a template under its own UUID, unless the target has it.</summary>

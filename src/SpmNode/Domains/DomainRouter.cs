@@ -14,13 +14,13 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
     {
         if (scope == DomainScope.None)
         {
-            return await invoke(command.Parsed);
+            return await InvokeAsync(command.Parsed);
         }
         var (host, given, target) = (HostDomains.Read(), command.Value("--domain"), (scope as DomainScope.OfVolumes)?.Destination);
         var isName = given is not null && (!command.Takes("--lun") || IsName(given, host));
         if (command.Has("--domain") && !isName)
         {
-            return await invoke(ServedBy(host) is { } running ? command.At(running.Url) : command.Parsed);
+            return await InvokeAsync(ServedBy(host) is { } running ? command.At(running.Url) : command.Parsed);
         }
         if (isName && given!.Contains('/') && host.Find(given) is null)
         {
@@ -32,14 +32,14 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
         {
             return isName && !command.Takes("--lun")
                 ? throw Refusal.NotFound($"no domain '{given}' is attached: the host has only one. Omit --domain.")
-                : await invoke(command.Parsed);
+                : await InvokeAsync(command.Parsed);
         }
         DomainRoute.Current = route = route with { Chosen = isName ? route.Get(given!) : null };
         if (IsOffline)
         {
             var location = route.Chosen is null ? null : route.Chosen.Local?.Options.Lun
                 ?? throw Refusal.Invalid($"'spm {command.Name}' accesses the storage directly. Run it on a host, without --url.");
-            return await invoke(new CommandTarget(location, null).Bind(command.Parsed));
+            return await InvokeAsync(new CommandTarget(location, null).Bind(command.Parsed));
         }
         if (route.Chosen is null && await EveryDomain.TryRunAsync(command, scope, route, invoke) is { } exitCode)
         {
@@ -47,7 +47,16 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
         }
         route = await new DomainChoice(route).ChooseAsync(scope, command.Value("--on"));
         DomainRoute.Current = route with { Destination = IsName(target, host) ? route.Get(target!) : null };
-        return await invoke(command.At(route.Chosen!.Url));
+        return await InvokeAsync(command.At(route.Chosen!.Url));
+    }
+
+    async Task<int> InvokeAsync(ParseResult routed)
+    {
+        if (scope is DomainScope.OfVolumes named)
+        {
+            await ShortPrefix.CheckAsync(command with { Parsed = routed }, named);
+        }
+        return await invoke(routed);
     }
 
     /// <summary>

@@ -87,7 +87,7 @@ sealed record SetupPlan(
             var created = await StorageKinds.Named(null, Host.Location).CreateAsync(
                 new DomainAddress(Host.Location, Choice.SectorSize),
                 NewDomain.Default(Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
-                    with { IsQuickTakeover = Choice.IsQuickTakeover });
+                    with { IsQuickTakeover = Choice.IsQuickTakeover, RefusesShortPrefixes = true });
             report($"created domain {created.Domain}");
         }
         Host.Apply();

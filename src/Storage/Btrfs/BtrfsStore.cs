@@ -39,6 +39,8 @@ sealed class BtrfsStore : ILocalStore
 
     public string HowToAddDevice => $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {Place}'.";
 
+    public string KeptFolder => kept.Folder;
+
     public StoreSettings Settings => notes.Settings;
 
     /// <summary>Opens the store for reading, without taking the owner's lock.</summary>

@@ -6,7 +6,12 @@ namespace OvirtSpm.Storage.Files;
 /// <summary>The parameters of a new file domain.</summary>
 /// <param name="Type">The storage type: NFS, POSIXFS or LOCALFS.</param>
 /// <param name="Source">The mount source, which is recorded as oVirt's REMOTE_PATH.</param>
-sealed record FileDomainOptions(Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512, string Type = "LOCALFS", string Source = "");
+sealed record FileDomainOptions(
+    Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512,
+    string Type = "LOCALFS", string Source = "")
+{
+    public bool RefusesShortPrefixes { get; init; }
+}
 
 /// <summary>
 /// Creates a domain as one subdirectory, which appears atomically when it is complete. The parent may have other contents.
@@ -64,7 +69,8 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
 
     /// <summary>The initial contents of <c>spm.conf</c>.</summary>
     public static PoolSettings SettingsOf(FileDomainOptions options) => new(
-        new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default);
+        new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false),
+        SpaceTags.Default with { RefusesShortPrefixes = options.RefusesShortPrefixes });
 
     async Task FormatAsync(string draft, FileDomainOptions options)
     {

@@ -96,9 +96,7 @@ sealed class FileStoragePool : LeadingPool
     }
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest asked, IProgress<double>? progress, CancellationToken stop) =>
-        Requests.AskAsync(
-        asked.Request, OperationKind.Remove, id => disks.DeleteAsync(asked, id, progress),
-        gone => Task.FromResult(new DeleteVolumeReply($"{gone}", 0, 0)));
+        disks.DeleteAsync(asked, Admission.IdOf(asked.Request), progress);
 
     async Task<SpaceReply> SetSpaceAsync(SpaceRequest request)
     {

@@ -21,6 +21,9 @@ interface ILocalStore : IAsyncDisposable
     /// <summary>The reply to <c>spm domain add-device</c>, which refers the user to the storage's own tool.</summary>
     string HowToAddDevice { get; }
 
+    /// <summary>The directory on another disk that has the copy of the volume list and the outcomes of requests.</summary>
+    string KeptFolder { get; }
+
     StoreSettings Settings { get; }
 
     Task SetAsync(StoreSettings settings);

@@ -76,7 +76,7 @@ sealed class LocalCreation(
     {
         if (volume.IsThere)
         {
-            LocalProtection.Check(volume.Notes, "cannot be reset to its template");
+            DiskProtection.Check(LocalDescription.InfoOf(volume, store.Uuid), "cannot be reset to its template");
         }
         var all = await store.ListAsync();
         var first = all.FirstOrDefault(other => other.Uuid == volume.Notes.Origin && other.Notes.IsTemplate);

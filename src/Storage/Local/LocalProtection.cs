@@ -5,14 +5,6 @@ namespace OvirtSpm.Storage.Local;
 /// <summary>The <see cref="ProtectionLabel"/> of a local volume.</summary>
 static class LocalProtection
 {
-    public static void Check(VolumeNotes notes, string what)
-    {
-        if (ProtectionLabel.IsIn(notes.Description))
-        {
-            throw DiskProtection.Refuse(notes.Alias, notes.Name, what);
-        }
-    }
-
     public static VolumeNotes Set(VolumeNotes notes, bool isOn) => isOn && notes.Resets
         ? throw Refusal.Conflict($"{LocalDescription.Called(notes)} cannot be both protected and reset on each activation. "
             + $"Run 'spm volume set {notes.Name} --reset off' or 'spm disk unprotect {notes.Name}' first.")

@@ -23,12 +23,12 @@ sealed class LocalStoragePool : IWorkingPool
     readonly ILocalStore store;
     readonly LocalPorts ports;
     readonly VolumeLocks locks = new();
-    readonly AliasClaims aliases = new();
     readonly LocalSpace space;
     readonly LocalContents contents;
     readonly LocalCreation creation;
     readonly TemplateRegistry shelf;
     readonly RequestHandlers handlers;
+    readonly LocalAdmission admission;
 
     public LocalStoragePool(ILocalStore store, LocalPorts ports)
     {
@@ -46,22 +46,18 @@ sealed class LocalStoragePool : IWorkingPool
             .On((VolumeChange.Collapse asked, IProgress<double>? progress, CancellationToken stop) => UnlinkAsync(asked, progress ?? new Progress<double>(), stop))
             .On<SpaceRequest, SpaceReply>(SetSpaceAsync)
             .On((MeasureVolumeRequest asked, IProgress<double>? _, CancellationToken stop) => MeasureAsync(asked.Volume, stop))
-            .On(async (AddTemplateRequest asked) => Introduce(await shelf.AddAsync(asked, RefuseBadAlias), await store.ListAsync()))
+            .On(async (AddTemplateRequest asked) => Introduce(await shelf.AddAsync(asked, RefuseOverfull), await store.ListAsync()))
             .On(async (FetchTemplateRequest asked, IProgress<double>? progress, CancellationToken stop) =>
                 Describe(await shelf.FetchAsync(Template(await FindNewestAsync(asked.Volume)), progress ?? new Progress<double>(), stop)))
             .On<ForgetTemplateRequest, DeleteVolumeReply>(ForgetAsync);
+        admission = new LocalAdmission(store, ports, handlers);
     }
 
     public Task<PoolSpace> SpaceAsync() => space.NowAsync();
 
-    public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default)
-    {
-        if (VolumeOf(request) is { } reference && !TemplateRule.Allows(request) && await FindAsync(reference) is { Notes.IsTemplate: true } template)
-        {
-            throw TemplateRule.Refuse(template, request is DeleteVolumeRequest ? "deleted" : "changed");
-        }
-        return await handlers.AnswerAsync(request, progress, stop);
-    }
+    public Task<TReply> AskAsync<TReply>(
+        IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
+        admission.RunAsync(request, admitted => handlers.AnswerAsync(admitted, progress, stop));
 
     /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public async Task<StoredVolume> FindAsync(string reference) => LocalDescription.Find(reference, await store.ListAsync(), store.Uuid);
@@ -78,7 +74,7 @@ sealed class LocalStoragePool : IWorkingPool
         var volume = await FindAsync(reference);
         if (volume.Notes.IsTemplate)
         {
-            throw TemplateRule.Refuse(volume, "activated");
+            throw PartRules.RefuseTemplate(LocalDescription.InfoOf(volume, store.Uuid), "activated", isLocal: true);
         }
         using var locked = locks.Take([volume.Uuid]);
         volume = await RequireAsync(volume.Uuid);
@@ -110,13 +106,13 @@ sealed class LocalStoragePool : IWorkingPool
         return Describe(await RequireAsync(volume.Uuid));
     }
 
-    public TaskReply? Recall(RequestId id) => null;
+    public TaskReply? Recall(RequestId id) => admission.Recall(id);
 
     public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
-        CreateAsync(request, new ImageOrigin.FileOf(file), progress, stop);
+        admission.RunAsync(request, _ => CreateAsync(request, new ImageOrigin.FileOf(file), progress, stop));
 
     public Task<VolumeReply> UploadVolumeAsync(CreateVolumeRequest request, Upload upload, IProgress<double> progress, CancellationToken stop) =>
-        CreateAsync(request, new ImageOrigin.Sent(upload), progress, stop);
+        admission.RunAsync(request, _ => CreateAsync(request, new ImageOrigin.Sent(upload), progress, stop));
 
     public async Task ExportVolumeAsync(string reference, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop) =>
         await contents.ExportAsync(await DiskAsync(reference, "exported"), path, format, progress, stop);
@@ -154,22 +150,9 @@ sealed class LocalStoragePool : IWorkingPool
     static Refusal NotMoved => Refusal.Unsupported("volumes on local storage share blocks with each other, "
         + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.");
 
-    /// <summary>The existing volume that a request acts on; null for other requests.</summary>
-    static string? VolumeOf(IPoolRequest request) => request switch
-    {
-        CreateVolumeRequest => null,
-        ITaskRequest asked => asked.Volume,
-        ExtendVolumeRequest asked => asked.Volume,
-        RefreshVolumeRequest asked => asked.Volume,
-        _ => null,
-    };
-
     async Task<VolumeReply> CreateAsync(CreateVolumeRequest request, ImageOrigin? outside, IProgress<double>? progress, CancellationToken stop)
     {
-        var made = await aliases.CreateAsync(
-            request, async uuid => await store.FindAsync(uuid) is not null,
-            async alias => (await store.ListAsync()).Where(volume => volume.Notes.Alias == alias).Select(volume => volume.Uuid),
-            () => creation.CreateAsync(request, outside, RefuseBadAlias, progress ?? new Progress<double>(), stop));
+        var made = await creation.CreateAsync(request, outside, RefuseOverfull, progress ?? new Progress<double>(), stop);
         return Introduce(made, await store.ListAsync());
     }
 
@@ -200,7 +183,7 @@ sealed class LocalStoragePool : IWorkingPool
                     var notes = (await RequireAsync(volume.Uuid)).Notes;
                     var description = notes.Description is { } text ? DiskAlias.Rename(text, to.Alias) : null;
                     var named = notes with { Alias = to.Alias, Description = description };
-                    RefuseBadAlias(named);
+                    RefuseOverfull(named);
                     await store.NoteAsync(named);
                 }
                 return Introduce(await RequireAsync(volume.Uuid), await store.ListAsync());
@@ -250,9 +233,14 @@ sealed class LocalStoragePool : IWorkingPool
                 $"volume {LocalDescription.Called(notes)} was not created from a template, so it cannot be reset to one.");
         }
         protects ??= ProtectionLabel.IsIn(notes.Description);
-        notes = notes with { Description = to.Description ?? notes.Description, Alias = to.Description is { } text ? DiskAlias.Of(text) ?? notes.Alias : notes.Alias, Resets = to.Resets ?? notes.Resets };
-        notes = LocalProtection.Set(notes, protects.Value);
-        RefuseBadAlias(notes);
+        if (to.Description is { } text)
+        {
+            var labeled = LocalDescription.SlotOf(notes, store.Uuid).WithDescription(text);
+            notes = notes with { Description = labeled.Description, Alias = DiskAlias.Of(text) ?? notes.Alias };
+        }
+        notes = LocalProtection.Set(notes with { Resets = to.Resets ?? notes.Resets }, protects.Value);
+        ImageWork.RefuseOverfull(
+            notes.Name, LocalDescription.SlotOf(notes, store.Uuid), "cannot have this alias or description", same => same);
         await store.NoteAsync(notes);
         return await RequireAsync(volume.Uuid);
     }
@@ -293,7 +281,7 @@ sealed class LocalStoragePool : IWorkingPool
     {
         using var locked = locks.Take([volume.Uuid]);
         volume = await store.FindAsync(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.");
-        LocalProtection.Check(volume.Notes, "cannot be deleted");
+        DiskProtection.Check(LocalDescription.InfoOf(volume, store.Uuid), "cannot be deleted");
         await RefuseUsedAsync(volume);
         if ((await store.ListAsync()).Where(other => other.Notes.IsLinked && other.Notes.Origin == volume.Uuid).Select(other => LocalDescription.Called(other.Notes)).ToList() is { Count: > 0 } linked)
         {
@@ -369,12 +357,12 @@ sealed class LocalStoragePool : IWorkingPool
 
     async Task<StoredVolume> RequireAsync(Guid volume) => await store.FindAsync(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
-    void RefuseBadAlias(VolumeNotes notes)
+    void RefuseOverfull(VolumeNotes notes)
     {
         var slot = LocalDescription.SlotOf(notes, store.Uuid);
         if (notes.Alias is { } alias)
         {
-            VolumeSpec.RefuseBadAlias(alias, slot);
+            TextRules.CheckAlias(alias, slot);
         }
         ImageWork.RefuseOverfull(notes.Name, slot, "cannot have this alias or description", same => same);
     }

@@ -39,6 +39,8 @@ class ThinStore : ILocalStore
 
     public string HowToAddDevice => $"add devices to the volume group directly: 'vgextend {Place[ThinPlace.Prefix.Length..]} DEVICE'.";
 
+    public string KeptFolder => kept.Folder;
+
     public StoreSettings Settings => last.Settings;
 
     internal Lvm Lvm { get; } = new();

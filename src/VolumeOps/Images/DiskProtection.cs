@@ -10,15 +10,18 @@ static class DiskProtection
     public static Refusal Refuse(string? alias, string volume, string what) => Refusal.Conflict(
         $"disk '{alias ?? volume}' {what}: it is protected. To allow that, run 'spm disk unprotect {volume}'.").Because("PROTECTED");
 
-    /// <summary>The check is conclusive only while the volume is locked.</summary>
+    /// <summary>Refuses if the volume's disk is protected by any of its layers.</summary>
     /// <remarks>The original of a completed move, and an unfinished copy, still have the label but are not the disk.</remarks>
-    public static void Check(VolumeInfo volume, string what)
+    public static void Check(VolumeInfo volume, DiskMap disks, string what)
     {
-        if (volume.Slot.IsProtected() && volume.Tags is { Initializing: false, Removal: RemovalMark.None })
+        if (volume.Tags is { Initializing: false, Removal: RemovalMark.None } && disks.ProtectorsOf(volume) is not [])
         {
             throw Refuse(volume.Alias, volume.Name, what);
         }
     }
+
+    /// <summary>Checks one layer, which the caller has locked. The disk may have been protected since the request was admitted.</summary>
+    public static void Check(VolumeInfo volume, string what) => Check(volume, DiskMap.Of([volume]), what);
 
     public static async Task RequireReleaseAsync(IControlArea area) => Releases.RequireProtection(
         (await new HostRecordStore(area).ReadAllAsync()).Where(pair => pair.Newest is { Url.Length: > 0 })
@@ -37,8 +40,22 @@ static class DiskProtection
             }
             volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(slot.WithProtection(change.On), change.ExpectedGeneration));
         }
+        if (!change.On)
+        {
+            await UnprotectParentsAsync(work, volume);
+        }
         work.Fenced(volume.Name);
         return volume;
+    }
+
+    /// <summary>An earlier release may have put an overlay on a protected volume, whose label then protects the whole disk.</summary>
+    static async Task UnprotectParentsAsync(ImageWork work, VolumeInfo volume)
+    {
+        foreach (var parent in DiskMap.Of(work.Volumes).ProtectorsOf(volume).Where(layer => layer.Uuid != volume.Uuid))
+        {
+            using var locked = work.Locks.Take([parent.Uuid]);
+            await work.WriteSlotAsync(parent, slot => slot.WithProtection(false));
+        }
     }
 
     /// <summary>An operation in progress may already have copied the description, and would lose the label.</summary>

@@ -27,6 +27,7 @@ sealed class ImageLabels(ImageWork work)
         // A host that has the volume active for writing would keep changing data that clones assume to be immutable.
         await using var hold = await work.HoldAsync([volume]);
         volume = ImageWork.Usable(ImageWork.Expect(work.Find(volume.Name), generation), "cannot become a template");
+        DiskProtection.Check(volume, "cannot become a template");
         await work.TryReduceReadOnlyAsync(volume);
         volume = await work.WriteSlotAsync(volume, now => ImageWork.Raise(now with { Role = VolumeRole.Shared }, generation));
         work.Fenced(volume.Name);
@@ -47,7 +48,8 @@ sealed class ImageLabels(ImageWork work)
 
     public async Task<VolumeInfo> RenameAsync(VolumeInfo volume, string alias, int? generation = null)
     {
-        VolumeSpec.RefuseBadAlias(alias, volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
+        TextRules.CheckAlias(alias, volume.Slot
+            ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);
         var before = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be renamed"), generation);
         if (!Fits(Renamed(before.Slot!, alias)))

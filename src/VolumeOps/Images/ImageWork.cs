@@ -122,6 +122,9 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     public void End(JournalRecord.Begun operation, OperationOutcome outcome) =>
         journal.Enqueue(new JournalRecord.Ended(operation.Operation, outcome));
 
+    /// <summary>R24: records that a guest's task took effect, so that its request is not executed again for the stopped disk.</summary>
+    public void Remember(ulong operation, Guid volume) => journal.Keep(RequestMemory.NoteOf(RequestId.OfOperation(operation), volume));
+
     /// <summary>Hands the operation, if it is still open, to the recovery of this SPM or the next.</summary>
     public void Leave(JournalRecord.Begun operation) => journal.Leave(operation);
 

@@ -37,6 +37,10 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         {
             var marked = Marked(operation);
             var isDecided = marked.Count > 0 && await IsDecidedAsync(marked);
+            if (marked is [{ Mark.Host: > 0 } first, ..] && ChangesDisk(first.Mark.Kind, isDecided, how))
+            {
+                work.Remember(operation, first.Uuid);
+            }
             foreach (var volume in marked)
             {
                 last.Add(await ChangeAsync(volume, isDecided, how));
@@ -65,6 +69,10 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
     /// <summary>Marks a layer as spare, so that it is deleted. In a revert, this write to the former top is the commit decision.</summary>
     public Task MarkSpareAsync(VolumeInfo layer, LiveMark mark) =>
         work.WriteSlotAsync(layer, slot => (mark with { Kind = LiveKind.Spare, Text = "" }).On(slot with { Description = "", Legality = VolumeLegality.Illegal }));
+
+    /// <summary>A resize has no commit decision: it takes effect unless QEMU has left the image untouched.</summary>
+    static bool ChangesDisk(LiveKind kind, bool isDecided, LiveEnding how) =>
+        kind == LiveKind.Resize ? how != LiveEnding.Untouched : isDecided && kind is LiveKind.Overlay or LiveKind.Commit or LiveKind.Pull;
 
     List<VolumeInfo> Marked(ulong operation) => [.. work.Volumes.Where(volume => volume.Mark is { Kind: not LiveKind.Unknown } mark && mark.Operation == operation)];
 

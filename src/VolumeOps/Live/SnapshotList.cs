@@ -57,7 +57,8 @@ static class SnapshotList
 
     /// <param name="what">The kind of object that is being named, for the error message.</param>
     public static string Checked(string? name, string what) =>
-        name?.Trim() is { Length: > 0 and <= LongestName } plain && plain is not ("." or "..") && !plain.Any(c => c is '/' or '@' || char.IsControl(c)) ? plain
+        name?.Trim() is { Length: > 0 and <= LongestName } plain && plain is not ("." or "..") && !plain.Any(c => c is '/' or '@')
+            && TextRules.IsPrintable(plain) ? plain
         : throw Refusal.Invalid(
             $"the name of a {what} must be one line of 1 to {LongestName} characters, without '/' or '@', and not only dots. " +
             "Choose another name.");

@@ -10,15 +10,12 @@ namespace OvirtSpm.VolumeOps.Terms;
 /// <summary>
 /// The SPM's request handling that is common to all kinds of shared storage. R24: a repeated request is executed only once.
 /// </summary>
-abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFence fence, TimeProvider clock) : ILeadingPool
+abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFence fence, TimeProvider clock) : ILeadingPool, IAdmittedPool
 {
     readonly GrantChanges grants = new(area, fence, clock);
-    readonly AliasClaims aliases = new();
     Parts parts = null!;
 
     Parts Full => UnlessInterim(parts);
-
-    RequestDeduplicator Changes => UnlessInterim(Requests);
 
     /// <summary>The request types that this pool handles.</summary>
     public IEnumerable<Type> Answered => parts.Handlers.Answered;
@@ -29,7 +26,10 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public abstract IReadOnlyList<string> Warnings { get; }
 
-    protected RequestDeduplicator Requests { get; } = new(journal);
+    bool IAdmittedPool.IsLocal => false;
+
+    /// <summary>R24 for the requests that skip the admission.</summary>
+    protected RequestDeduplicator Requests => parts.Admission.Deduplicator;
 
     protected LeaseCreation Leases { get; } = new(area, fence, clock);
 
@@ -45,16 +45,17 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     {
         // R34: extends and fencing skip the initial term check, because their commits perform it.
         var isUrgent = request is ExtendVolumeRequest or FenceHostRequest;
-        return isUrgent ? AnswerAsync() : InTermAsync(AnswerAsync);
+        return isUrgent ? AdmitAsync() : InTermAsync(AdmitAsync);
 
-        async Task<TReply> AnswerAsync()
+        async Task<TReply> AdmitAsync() => await (isUrgent || request.OnlyReads ? parts : Full).Admission.RunAsync(request, AnswerAsync);
+
+        async Task<TReply> AnswerAsync(IPoolRequest<TReply> admitted)
         {
-            await (isUrgent || request.OnlyReads ? parts : Full).Drift.BeforeAsync(request);
-            GuestVolumeRules.Before(request, parts.Work);
-            await DomainRules.BeforeAsync(request, parts.Work, area, clock);
-            await DiskIds.StoreAsync(request, parts.Work);
+            await parts.Drift.BeforeAsync(admitted);
+            await DomainRules.BeforeAsync(admitted, parts.Work, area, clock);
+            // A deletion by name differs from one by UUID, so this gets the request as it was typed.
             await ImpliedNames.StoreAsync(request, parts.Work);
-            return await parts.Handlers.AnswerAsync(request, progress, stop);
+            return await parts.Handlers.AnswerAsync(admitted, progress, stop);
         }
     }
 
@@ -79,24 +80,26 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public bool Has(DepartureRequest request) => UnlessInterim(Source(null)).Has(request);
 
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
-        InTermAsync(() => Changes.AskAsync(
-            id, OperationKind.Remove, known => Source(known).LeaveAsync(request.Volume, departure, Describe, stop), MoveSource.LeftBefore));
+        InTermAsync(() => UnlessInterim(Requests).AskAsync(id, OperationKind.Remove, async known =>
+        {
+            await parts.Admission.AdmitDepartureAsync(request.Volume);
+            return await Source(known).LeaveAsync(request.Volume, departure, Describe, stop);
+        }, MoveSource.LeftBefore));
 
     public Task<VolumeReply> ReceiveVolumeAsync(
-        IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Changes.AskAsync(
-        id, OperationKind.Create,
-        async known => Describe(await new VolumeMove(source, Arriving(known), Arriving()).RunAsync(reference, progress, stop)),
-        CreatedBefore);
+        IMoveSource source, string reference, string id, IProgress<double> progress, CancellationToken stop) => Full.Admission.RunAsync(
+        new ArrivalRequest($"{source.Domain}", reference, id),
+        async _ => Describe(await new VolumeMove(source, Arriving(Admission.IdOf(id)), Arriving()).RunAsync(reference, progress, stop)));
 
     public async Task<VolumeReply> ReplicateVolumeAsync(
         IMoveSource source, string volume, IProgress<double> progress, CancellationToken stop) =>
         Describe(await new VolumeMove(source, UnlessInterim(Arriving())).ReplicateAsync(volume, progress, stop));
 
     public Task<VolumeReply> ImportVolumeAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop) =>
-        CreateOnceAsync(request, new ImageOrigin.FileOf(file), progress, stop);
+        AdmitCreationAsync(request, new ImageOrigin.FileOf(file), progress, stop);
 
     public Task<VolumeReply> UploadVolumeAsync(CreateVolumeRequest request, Upload upload, IProgress<double> progress, CancellationToken stop) =>
-        InTermAsync(() => CreateOnceAsync(request, new ImageOrigin.Sent(upload), progress, stop));
+        InTermAsync(() => AdmitCreationAsync(request, new ImageOrigin.Sent(upload), progress, stop));
 
     public Task<VolumeReply> DownloadVolumeAsync(string reference, Download download, CancellationToken stop) =>
         InTermAsync(() => Full.Export.DownloadAsync(reference, download, Describe, stop));
@@ -106,6 +109,16 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
+    Task<VolumeInfo> IAdmittedPool.ResolveAsync(string reference) => Task.FromResult(parts.Work.Find(reference));
+
+    Task<IEnumerable<VolumeInfo>> IAdmittedPool.ImageOfAsync(VolumeInfo volume) =>
+        Task.FromResult(parts.Work.Volumes.Where(other => other.Slot?.Image == volume.Slot?.Image));
+
+    Task<IEnumerable<Guid>> IAdmittedPool.CalledAsync(string alias) =>
+        Task.FromResult(Called(alias).Where(volume => !volume.Tags.Initializing).Select(volume => volume.Uuid));
+
+    Task<VolumeReply?> IAdmittedPool.DescribeAsync(Guid volume) => Task.FromResult(Known(volume));
+
     /// <summary>Registers the request handlers and recovery rules. A subclass must call this at the end of its constructor.</summary>
     /// <param name="rules">The recovery rules for the storage kind's own operations.</param>
     /// <param name="handlers">The handlers of the storage kind's own requests, to which the common ones are added.</param>
@@ -114,11 +127,13 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         ILogger log)
     {
         var export = new ImageExport(work, imager, GrowthPolicy.Default);
+        var admission = new Admission(this, journal);
         handlers = handlers
-            .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateOnceAsync(asked, null, progress, stop))
-            .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeOnceAsync(asked, progress))
-            .On((VolumeChange.CreateSnapshot asked) => AddTopOnceAsync(asked, () => live.TakeSnapshotAsync(asked)))
-            .On((VolumeChange.Revert asked) => AddTopOnceAsync(asked, () => live.RevertAsync(asked)))
+            .On<CreateVolumeRequest, VolumeReply>((asked, progress, stop) => CreateAdmittedAsync(asked, null, progress, stop))
+            .On<VolumeChange, VolumeReply>((asked, progress, _) => ChangeAsync(asked, progress))
+            .On(async (VolumeChange.CreateSnapshot asked) => Describe(await Claims.RunAsync(() => live.TakeSnapshotAsync(asked))))
+            .On(async (VolumeChange.Revert asked) => Describe(await Claims.RunAsync(() => live.RevertAsync(asked))))
+            .On<RememberRequest, RememberReply>(admission.RememberAsync)
             .On<VolumeChange.Pull, VolumeReply>(async (asked, progress, _) =>
                 Describe(await Claims.RunAsync(() => live.PullAsync(asked, progress))))
             .On((RefreshVolumeRequest asked) => Task.FromResult(Describe(ImageResize.CheckPlanned(work, asked))))
@@ -131,7 +146,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On((AddGrantRequest asked) => grants.AddAsync(asked))
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
         parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log),
-            handlers, work);
+            handlers, work, admission);
     }
 
     protected abstract VolumeInfo? Find(Guid volume);
@@ -169,28 +184,32 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     VolumeReply? Known(Guid volume) => Find(volume) is { } there ? Describe(there) : null;
 
-    Task<VolumeReply> CreateOnceAsync(
+    Task<VolumeReply> AdmitCreationAsync(
         CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
-        Changes.AskAsync(
-            request.Request, OperationKind.Create,
-            async id => DescribeWithDuplicates(await aliases.CreateAsync(
-                request, uuid => Task.FromResult(Find(uuid) is { Tags.Initializing: false }),
-                alias => Task.FromResult(Called(alias).Select(volume => volume.Uuid)),
-                async () =>
-                {
-                    // R41: an earlier release would stop a flat volume's guest, or cut off its internal snapshots with 'volume reduce'.
-                    await (request.Flat ? ReleaseGate.RequireAsync(area, "the flat volume was not created") : Task.CompletedTask);
-                    return await (request.Replaces is null ? CreateAsync(request, id, origin, progress, stop)
-                        : origin is null ? throw Refusal.Invalid("'replaces' applies only to uploads.")
-                        : new DiskReplacement(parts.Work).RunAsync(request, standby => CreateAsync(standby, id, origin, progress, stop)));
-                })),
-            CreatedBefore);
+        Full.Admission.RunAsync(request, _ => CreateAdmittedAsync(request, origin, progress, stop));
+
+    async Task<VolumeReply> CreateAdmittedAsync(
+        CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop)
+    {
+        if (request.Flat)
+        {
+            // R41: an earlier release would stop a flat volume's guest, or cut off its internal snapshots with 'volume reduce'.
+            await ReleaseGate.RequireAsync(area, "the flat volume was not created");
+        }
+        if (request.Replaces is not null && origin is null)
+        {
+            throw Refusal.Invalid("'replaces' applies only to uploads.");
+        }
+        Task<VolumeInfo> RunAsync(CreateVolumeRequest asked) => CreateAsync(asked, Admission.IdOf(request.Request), origin, progress, stop);
+        var creation = request.Replaces is null ? RunAsync(request) : new DiskReplacement(parts.Work).RunAsync(request, RunAsync);
+        return DescribeWithDuplicates(await creation);
+    }
 
     async Task<VolumeReply> ChangeGuestVolumeAsync(GuestVolumeRequest asked)
     {
         if (asked.Name is not null)
         {
-            return await CreateOnceAsync(GuestVolumeRules.Creation(asked), null, null, CancellationToken.None);
+            return await AdmitCreationAsync(GuestVolumeRules.Creation(asked), null, null, CancellationToken.None);
         }
         var volume = Known(asked.Volume) is { } found && found.Guest == asked.Guest ? found
             : throw Refusal.NotFound($"guest {asked.Guest} has no volume {asked.Volume}.");
@@ -199,36 +218,11 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         return volume;
     }
 
-    /// <summary>R24: a repeated snapshot or revert is recognized by the volume that it created, and later by the journal.</summary>
-    async Task<VolumeReply> AddTopOnceAsync(VolumeChange asked, Func<Task<VolumeInfo>> add)
+    async Task<VolumeReply> ChangeAsync(VolumeChange change, IProgress<double>? progress)
     {
-        var hasId = RequestId.TryParse(asked.Request, out var id);
-        if (hasId && journal.Find(id).Answer is { } answer)
-        {
-            return answer.Volume == StoppedSnapshots.TopOf(asked)
-                ? await CreatedBefore(answer.Volume) : throw RequestDeduplicator.OtherKind(id);
-        }
-        var top = await Claims.RunAsync(add);
-        journal.Enqueue(hasId ? [new JournalRecord.Answered(id, OperationKind.Create, top.Uuid, OperationOutcome.Done)] : []);
-        return Describe(top);
-    }
-
-    Task<VolumeReply> CreatedBefore(Guid volume) =>
-        Task.FromResult(
-            Known(volume) ?? throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted."));
-
-    Task<VolumeReply> ChangeOnceAsync(VolumeChange change, IProgress<double>? progress)
-    {
-        return ImageChanges.KindOf(change) is not { } kind ? ChangeAsync(null) : Requests.AskAsync(
-            change.Request, kind, ChangeAsync, volume => Task.FromResult(Known(volume) ?? (change.IsMerge ? VolumeReply.Merged($"{volume}")
-                : throw Refusal.NotFound($"volume {volume} was changed by this request and has since been deleted."))));
-
-        async Task<VolumeReply> ChangeAsync(RequestId? id)
-        {
-            var changed = await (change is VolumeChange.Rename or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
-                .RunAsync(() => parts.Images.ChangeAsync(change, id, CancellationToken.None, progress));
-            return change is VolumeChange.Rename ? DescribeWithDuplicates(changed) : Describe(changed);
-        }
+        var changed = await (change is VolumeChange.Rename or VolumeChange.Set ? DiskClaims.WithoutFencing : Claims)
+            .RunAsync(() => parts.Images.ChangeAsync(change, Admission.IdOf(change.Request), CancellationToken.None, progress));
+        return change is VolumeChange.Rename ? DescribeWithDuplicates(changed) : Describe(changed);
     }
 
     /// <summary>Describes a volume that has just been given an alias, and lists the other volumes with the same alias.</summary>
@@ -240,5 +234,5 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     sealed record Parts(
         ImageChanges Images, ImageExport Export, ImageDrift Drift, LiveOperations Live, OperationRecovery Recovery,
-        RequestHandlers Handlers, ImageWork Work);
+        RequestHandlers Handlers, ImageWork Work, Admission Admission);
 }

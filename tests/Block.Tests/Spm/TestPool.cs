@@ -11,15 +11,18 @@ static class TestPool
 {
     public const string Request = "7.eeeeeeee000000000000000000000001.1";
 
-    public static async Task<(BlockStoragePool Pool, TestTerm Term, MarkingImager Imager)> LeadAsync()
+    public static async Task<(BlockStoragePool Pool, TestTerm Term, MarkingImager Imager)> LeadAsync() =>
+        Serve(await TestDomain.LeadAsync(await TestDomain.LunAsync()));
+
+    public static (BlockStoragePool Pool, TestTerm Term, MarkingImager Imager) Serve(TestTerm term)
     {
-        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         var identity = new HostIdentity(1, "h", "/s", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "http://h", "test");
         var timing = new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero);
         var member = new Membership(term.Domain, identity, timing, TimeProvider.System, new TestChoice());
         var imager = new MarkingImager(term.Lun);
         var pool = new BlockStoragePool(
-            term.Term, term.Maps, member, imager, new TestChoice(9), TimeProvider.System, new PoolCounters(), new ListLogger());
+            term.Term, term.Maps, member, imager, new TestChoice(8 + term.Term.Fence.Epoch), TimeProvider.System, new PoolCounters(),
+            new ListLogger());
         return (pool, term, imager);
     }
 }

@@ -102,6 +102,7 @@ public sealed class RouteRoleTests
         Member POST /v1/handover/notice
         Member POST /v1/events
         Member GET /v1/authority/key
+        Operator POST /v1/requests
         Member POST /v1/live-steps
         Member POST /v1/peer-steps
         Admin POST /v1/hosts/{host}/wishes

@@ -102,6 +102,7 @@ sealed class ScriptedNode : INodeService
         GetVolumeRequest asked => Found ?? Volumes().FirstOrDefault(one => one.Volume == asked.Volume && one != Volume)
             ?? throw Refusal.NotFound($"no volume '{asked.Volume}'."),
         CreateVolumeRequest asked => Volume with { Volume = asked.Volume },
+        RememberRequest => new RememberReply(),
         RefreshVolumeRequest or GuestVolumeRequest => Volume,
         ExtendVolumeRequest asked => Extend(asked),
         VolumeChange asked => Volume with { Volume = asked.Volume, Description = asked.ToString() },

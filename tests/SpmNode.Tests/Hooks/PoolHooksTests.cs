@@ -111,7 +111,7 @@ public sealed class PoolHooksTests
             typeof(ExtendVolumeRequest), typeof(MeasureVolumeRequest), typeof(AddDeviceRequest), typeof(SpaceRequest), typeof(GuardRequest), typeof(CreateLeaseRequest),
             typeof(RebuildLeasesRequest), typeof(AddGrantRequest), typeof(RemoveGrantRequest), typeof(ArrivalRequest),
             typeof(ReplicaRequest), typeof(RefreshVolumeRequest), typeof(GuestVolumeRequest), typeof(DeleteLeaseRequest),
-            typeof(FenceHostRequest), typeof(ForgetHostRequest), typeof(TrimRequest),
+            typeof(FenceHostRequest), typeof(ForgetHostRequest), typeof(TrimRequest), typeof(RememberRequest),
             typeof(ResizeDevicesRequest), typeof(DrainDeviceRequest), typeof(RemoveDeviceRequest), typeof(DeviceViewRequest),
             // The guest's node tells of the whole task.
             .. typeof(LiveStep).GetNestedTypes(),

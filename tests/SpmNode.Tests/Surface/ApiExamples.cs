@@ -40,6 +40,7 @@ static class ApiExamples
         new RegisterGuestRequest(),
         new DefinitionStep(DefinitionAction.Find, "web"),
         new GuestVolumeRequest(Guid.Parse(Volume), domain, "web"),
+        new RememberRequest(Request, Guid.Parse(Template)),
         new ImportDisksRequest("web", "mirror", new Dictionary<string, string> { ["vda"] = "06c3fe16-5b0e-4c59-9d0b-3f6f1c2a7e41" }),
         new DepartureRequest("vm1", domain, Request),
         new AddDeviceRequest("/dev/mapper/3600a0b80002f4d2f"),

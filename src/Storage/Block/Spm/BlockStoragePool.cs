@@ -123,9 +123,10 @@ sealed class BlockStoragePool : LeadingPool
     {
         try
         {
-            // R24: a repeated extend gets the current segments. Its size is absolute, so executing it again simply returns them.
-            var reply = await Requests.AskAsync(
-                request.Request, OperationKind.Extend, id => extension.ExtendAsync(request, id), _ => extension.ExtendAsync(request, null));
+            var reply = await (request.HostId is null ? extension.ExtendAsync(request, Admission.IdOf(request.Request))
+                // R24: a host's extend skips the admission. Its size is absolute, so executing it again returns the current segments.
+                : Requests.AskAsync(request.Request, OperationKind.Extend,
+                    id => extension.ExtendAsync(request, id), _ => extension.ExtendAsync(request, null)));
             counters.Extended("done");
             return reply;
         }
@@ -137,9 +138,7 @@ sealed class BlockStoragePool : LeadingPool
     }
 
     Task<DeleteVolumeReply> DeleteAsync(DeleteVolumeRequest request, IProgress<double>? progress, CancellationToken stop) =>
-        Requests.AskAsync(
-        request.Request, OperationKind.Remove, id => Claims.RunAsync(() => disks.DeleteAsync(request, id, progress)),
-        volume => Task.FromResult(new DeleteVolumeReply(volume.ToString(), 0, term.Volumes.Group.Seqno)));
+        Claims.RunAsync(() => disks.DeleteAsync(request, Admission.IdOf(request.Request), progress));
 
     async Task ShortenAsync(HostViews views, int host, VolumeLimit limit)
     {

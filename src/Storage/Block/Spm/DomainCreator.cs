@@ -236,7 +236,10 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         };
         var foreignToOvirt = lun.SectorSize != 512 || options.ExtentSizeBytes != DomainLimits.ExtentBytes;
         var pool = new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, foreignToOvirt);
-        var rules = SpaceTags.Default with { IsQuickTakeover = options.IsQuickTakeover };
+        var rules = SpaceTags.Default with
+        {
+            IsQuickTakeover = options.IsQuickTakeover, RefusesShortPrefixes = options.RefusesShortPrefixes,
+        };
         var ready = draft.ChangeVgTags(
             [DomainTag.Unready], [DomainTag.Ready, .. metadata.ToTags(), .. pool.ToTagsWithoutEpoch(), .. rules.ToTags()]);
         foreach (var (device, made) in others)

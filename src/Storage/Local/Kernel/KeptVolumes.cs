@@ -9,7 +9,7 @@ sealed class KeptVolumes(Guid domain, string? folder = null)
 {
     const string DefaultFolder = "/var/lib/spm/kept";
 
-    string Folder => $"{folder ?? Environment.GetEnvironmentVariable("SPM_KEPT") ?? DefaultFolder}/{domain}";
+    public string Folder => $"{folder ?? Environment.GetEnvironmentVariable("SPM_KEPT") ?? DefaultFolder}/{domain}";
 
     /// <summary>Saves a volume's metadata. Errors are ignored, because the copy is needed only for disaster recovery.</summary>
     public void Keep(VolumeNotes notes) => Try(() =>
