@@ -11,7 +11,7 @@ public sealed class ImageFile : IImageFile
     readonly string path;
     readonly DateTime written;
 
-    ImageFile(string path, SafeFileHandle handle) =>
+    internal ImageFile(string path, SafeFileHandle handle) =>
         (this.path, this.handle, SizeBytes, written) = (path, handle, RandomAccess.GetLength(handle), File.GetLastWriteTimeUtc(handle));
 
     public long SizeBytes { get; }
@@ -43,9 +43,13 @@ public sealed class ImageFile : IImageFile
         {
             return new SafeFileHandle(descriptor, ownsHandle: true);
         }
-        var errno = Marshal.GetLastPInvokeError();
+        throw FailureOf(path, Marshal.GetLastPInvokeError());
+    }
+
+    internal static Exception FailureOf(string path, int errno)
+    {
         var why = $"{path} cannot be opened: {Errno.Text(errno)}.";
-        throw errno switch
+        return errno switch
         {
             Errno.ENOENT => new FileNotFoundException($"Could not find file '{path}'.", path),
             Errno.EACCES => new UnauthorizedAccessException(why),

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
@@ -19,14 +20,14 @@ sealed partial class BackupCatalog
         string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, BackupCatalog? earlier = null)
     {
         (this.open, verified) = (open, earlier?.verified ?? []);
-        var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 };
-        var files = Directory.Exists(directory) ? Directory.GetFiles(directory, "*", options) : throw Refusal.NotFound(
+        var files = Directory.Exists(directory) ? FilesIn(directory, "*") : throw Refusal.NotFound(
             $"{directory} is not a directory. Specify the one that was given to 'spm volume backup --to', and check that it is mounted.");
         foreach (var file in files.Where(file => OurName().IsMatch(file)).Select(file => Path.ChangeExtension(file, ".qcow2")).Distinct()
             .Where(file => images?.Any(image => IsOf(file, image)) ?? true))
         {
             try
             {
+                RefuseLinkedFolder(directory, file);
                 backups.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
             }
             catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
@@ -49,6 +50,22 @@ sealed partial class BackupCatalog
 
     /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
     public Dictionary<string, string> Unreadable { get; } = [];
+
+    /// <summary>The files in a directory and in its checkpoints' folders. A checkpoint's name may begin with a dot, a file's not.</summary>
+    public static List<string> FilesIn(string directory, string pattern)
+    {
+        var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, AttributesToSkip = 0 };
+        return [.. Directory.EnumerateFiles(directory, pattern, options).Where(file => !Path.GetFileName(file).StartsWith('.'))];
+    }
+
+    /// <summary>The directory itself may be a link, because the user has named it.</summary>
+    public static void RefuseLinkedFolder(string directory, string file)
+    {
+        if (Path.GetDirectoryName(Path.GetRelativePath(directory, file)) is { Length: > 0 } checkpoint)
+        {
+            PlainFile.RefuseLink(Path.Combine(directory, checkpoint));
+        }
+    }
 
     public static bool IsOf(string file, string image) => file.EndsWith($"-{image.Split('-')[0]}.qcow2", StringComparison.Ordinal);
 
@@ -93,9 +110,7 @@ sealed partial class BackupCatalog
     public string? ProblemOf(StoredBackup backup) => ChainOf(backup) switch
     {
         [{ Manifest: { Base: not null } first }, ..] => $"the backup of checkpoint '{first.Since}' is missing",
-        var chain => chain.Select(link => !File.Exists(link.File) ? $"{link.File} is missing"
-            : new FileInfo(link.File) is { LinkTarget: null } file && file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated"
-            : null).FirstOrDefault(problem => problem is not null),
+        var chain => chain.Select(FileProblemOf).FirstOrDefault(problem => problem is not null),
     };
 
     /// <summary>As <see cref="ProblemOf"/>, and compares the checksums. Each file is read once.</summary>
@@ -114,6 +129,13 @@ sealed partial class BackupCatalog
         : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
             ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);
 
+    static string? FileProblemOf(StoredBackup link) => new FileInfo(link.File) switch
+    {
+        { LinkTarget: not null } => $"{link.File} is a symbolic link, which is not followed",
+        { Exists: false } => $"{link.File} is missing",
+        var file => file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null,
+    };
+
     async Task<string?> CompareAsync(StoredBackup link, CancellationToken stop)
     {
         try
@@ -121,7 +143,7 @@ sealed partial class BackupCatalog
             using var content = open(link.File);
             return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
         {
             return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
         }

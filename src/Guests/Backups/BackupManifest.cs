@@ -51,8 +51,8 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)
     {
-        await using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
-        var hash = await SHA256.HashDataAsync(file, stop);
+        await using var file = PlainFile.OpenRead(path);
+        var hash = await SHA256.HashDataAsync(new BufferedStream(file, 1 << 20), stop);
         BulkFile.Evict(file.SafeFileHandle);
         return Convert.ToHexStringLower(hash);
     }
@@ -111,8 +111,11 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     {
         try
         {
-            return new FileInfo(path).Length <= LongestBytes
-                && JsonSerializer.Deserialize<BackupManifest>(File.ReadAllText(path), WireJson.Options)
+            using var file = PlainFile.OpenRead(path);
+            var text = new byte[Math.Min(file.Length, LongestBytes + 1)];
+            file.ReadExactly(text);
+            return text.Length <= LongestBytes
+                && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
                 && Guid.TryParse(read.Image, out _)
                 ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");

@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Backups;
 
@@ -16,7 +17,8 @@ static class GuestArchives
             .MaxBy(one => (Path.GetFileName(one.File) == disk.File, one.IsAutomatic));
 
     /// <summary>Why some archives of a backup directory cannot be used.</summary>
-    public static List<string> ProblemsIn(string directory) => [.. FilesIn(directory).Select(file => Read(file).Problem).OfType<string>()];
+    public static List<string> ProblemsIn(string directory) =>
+        [.. FilesIn(directory).Select(file => Read(directory, file).Problem).OfType<string>()];
 
     /// <summary>Deletes the archives whose last backup in this folder is about to be deleted.</summary>
     public static void PruneWith(StoredBackup backup)
@@ -25,7 +27,8 @@ static class GuestArchives
         bool Remains(ArchivedDisk disk) => disk.File != name && File.Exists(Path.Combine(backup.Folder, Path.GetFileName(disk.File)));
         foreach (var file in BackupManifest.FilesIn(backup.Folder, $"*{Suffix}"))
         {
-            if (Read(file).Archive is { Disks: var disks } ? disks.Any(disk => disk.File == name) && !disks.Any(Remains)
+            if (Read(backup.Folder, file).Archive is { Disks: var disks }
+                ? disks.Any(disk => disk.File == name) && !disks.Any(Remains)
                 : BackupManifest.FilesIn(backup.Folder, "*.qcow2").All(other => other == backup.File))
             {
                 File.Delete(file);
@@ -39,7 +42,7 @@ static class GuestArchives
     {
         var files = FilesIn(directory);
         var own = files.Where(file => file == PathOf(Path.GetDirectoryName(file)!, guest)).ToList();
-        var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Read(file) switch
+        var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Read(directory, file) switch
         {
             ({ } archive, _) => (File: file, Archive: archive,
                 Backups: archive.Disks.Select(disk => BackupOf(disk, catalog)).OfType<StoredBackup>().ToList()),
@@ -63,14 +66,14 @@ static class GuestArchives
 
     static string CheckpointOf(string file) => Path.GetFileName(Path.GetDirectoryName(file))!;
 
-    static string[] FilesIn(string directory) =>
-        Directory.GetFiles(directory, $"*{Suffix}", new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 });
+    static List<string> FilesIn(string directory) => BackupCatalog.FilesIn(directory, $"*{Suffix}");
 
-    static (GuestArchive? Archive, string? Problem) Read(string file)
+    static (GuestArchive? Archive, string? Problem) Read(string directory, string file)
     {
         try
         {
-            using var tar = File.OpenRead(file);
+            BackupCatalog.RefuseLinkedFolder(directory, file);
+            using var tar = PlainFile.OpenRead(file);
             return (GuestArchive.Read(tar, file), null);
         }
         catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)

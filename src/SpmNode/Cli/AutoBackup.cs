@@ -1,5 +1,4 @@
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Linux;
 using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -132,7 +131,8 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
     }
 
-    BackupCatalog CatalogOf(VolumeReply[] disks) => latest = new(directory, ImageFile.Open, [.. disks.Select(disk => disk.Image)], latest);
+    BackupCatalog CatalogOf(VolumeReply[] disks) =>
+        latest = new(directory, PlainFile.OpenImage, [.. disks.Select(disk => disk.Image)], latest);
 
     /// <summary>Removes the partial files of killed runs, whose checkpoint names are never used again.</summary>
     void RemoveLeftovers()

@@ -8,8 +8,6 @@ static class BackupDirectory
     /// <summary>The marker is an empty file with a random name, so it fits on a full file system and two hosts cannot collide.</summary>
     const string MarkerPrefix = ".spm-backups-";
 
-    const int WouldBlock = 11;
-
     /// <summary>
     /// Creates the directory. Fails if its share is not mounted, or if it is not the directory that earlier backups found at this path.
     /// </summary>
@@ -41,15 +39,8 @@ static class BackupDirectory
     public static FileStream Lock(string directory, string image)
     {
         var folder = Directory.CreateDirectory(Path.Combine(directory, ".locks"), BackupFolder.Private);
-        var path = Path.Combine(folder.FullName, $"{Guid.Parse(image)}");
-        try
-        {
-            return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
-        }
-        catch (IOException held) when (held.HResult == WouldBlock)
-        {
-            throw Refusal.Conflict($"another backup of this disk to {directory} is running. Wait for it to complete.");
-        }
+        return PlainFile.TryLock(folder.FullName, $"{Guid.Parse(image)}")
+            ?? throw Refusal.Conflict($"another backup of this disk to {directory} is running. Wait for it to complete.");
     }
 
     /// <returns>The backup directories recorded for this machine, or null if the node runs an earlier release.</returns>

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -21,7 +20,7 @@ static class BackupDirectoryVerbs
         var command = new Command(name, description) { directory, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var catalog = new BackupCatalog(parsed.GetValue(directory)!, ImageFile.Open);
+            var catalog = new BackupCatalog(parsed.GetValue(directory)!, PlainFile.OpenImage);
             List<BackupListEntry> entries = [];
             foreach (var backup in catalog.All.Reverse().OrderBy(one => ($"{one.Disk}", one.Disk.Image)))
             {
@@ -58,7 +57,7 @@ static class BackupDirectoryVerbs
         {
             var (path, name, isDry) = (parsed.GetValue(directory)!, parsed.GetValue(only)?.Trim(), parsed.GetValue(dryRun));
             var count = parsed.GetValue(keep) is > 0 and var given ? given : throw Refusal.Invalid("--keep must be at least 1.");
-            var backups = new BackupCatalog(path, ImageFile.Open).Named(name) is [_, ..] found ? found : throw Refusal.NotFound(
+            var backups = new BackupCatalog(path, PlainFile.OpenImage).Named(name) is [_, ..] found ? found : throw Refusal.NotFound(
                 $"{path} contains no backups{(name is null ? "" : $" of '{name}'")}. Check that it is mounted, and see 'spm backup list'.");
             var (entries, failures) = (new List<BackupListEntry>(), new List<Refusal>());
             foreach (var disk in backups.Select(one => one.Disk).Distinct())
@@ -81,7 +80,7 @@ static class BackupDirectoryVerbs
     static async Task PruneAsync(string path, BackedUpDisk disk, int keep, bool isDry, List<BackupListEntry> pruned, CancellationToken stop)
     {
         await using var locked = isDry ? null : BackupDirectory.Lock(path, disk.Image);
-        var catalog = new BackupCatalog(path, ImageFile.Open, [disk.Image]);
+        var catalog = new BackupCatalog(path, PlainFile.OpenImage, [disk.Image]);
         var entries = catalog.SeriesOf(disk).ToDictionary(one => one.File, one => EntryOf(one, null));
         var (deleted, damage) = await BackupPruning.RunAsync(catalog, disk, keep, stop, isDry);
         pruned.AddRange(deleted.Select(one => entries[one.File]).Reverse());

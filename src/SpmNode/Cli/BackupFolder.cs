@@ -1,5 +1,4 @@
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.VolumeOps.Images;
 
@@ -25,7 +24,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
 
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    readonly string path = Directory.CreateDirectory(Path.Combine(directory, work.Checkpoint), Private).FullName;
+    readonly string path = Create(Path.Combine(directory, work.Checkpoint));
     readonly DateTimeOffset taken = DateTimeOffset.UtcNow;
     readonly List<ExportTarget> targets = [];
     readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
@@ -55,6 +54,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 + (failed.HResult == NoSpaceLeft ? "Free some space there, for example with 'spm backup prune'" : "Fix the cause")
                 + ", then repeat the command.");
         }
+        RequireListed();
         await GuestBackup.WriteAsync(node, path, written.ConvertAll(one => one.Manifest.Image), isUnattended: plans is not null);
         return [.. written.Select(one => one.Reply)];
 
@@ -72,6 +72,26 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     {
         targets.ForEach(target => target.Dispose());
         BackupPruning.RemoveIfEmpty(path);
+    }
+
+    static string Create(string folder)
+    {
+        PlainFile.RefuseLink(folder);
+        return Directory.CreateDirectory(folder, Private).FullName;
+    }
+
+    /// <summary>A backup has succeeded only if a restore can find it.</summary>
+    void RequireListed()
+    {
+        var catalog = new BackupCatalog(directory, PlainFile.OpenImage, written.ConvertAll(one => one.Manifest.Image));
+        foreach (var (_, manifest, reply) in written)
+        {
+            if (!catalog.All.Any(one => one.Manifest.Id == manifest.Id && Path.GetFullPath(one.File) == reply.File))
+            {
+                throw Refusal.Damaged(
+                    $"{reply.File} was written, but a restore would not find it. Check the backup storage, and repeat the backup.");
+            }
+        }
     }
 
     /// <summary>Publishes the files of all disks, or none of them if an error occurs.</summary>
@@ -144,7 +164,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
             var chain = plans?[volume.Volume].Chain ?? [];
             var last = chain is [.., var newest] ? newest : null;
             var isUnchanged = download.Version is not null && download.Version == last?.Manifest.ContentVersion;
-            using var former = last is null ? null : await LayeredDisk.OpenAsync(chain.Select(link => link.File), ImageFile.Open);
+            using var former = last is null ? null : await LayeredDisk.OpenAsync(chain.Select(link => link.File), PlainFile.OpenImage);
             var source = new BackupSource(
                 content.SizeBytes, isUnchanged ? [new DiskRun(0, content.SizeBytes, false, Same: true)] : await content.RunsAsync(stop),
                 piece => content.ReadAsync(piece, stop), IsIncrement: last is not null, former, Compares: last is not null);
@@ -162,10 +182,10 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     /// <remarks>Only a verified chain is used, because a damaged table could hide data that the increment must erase.</remarks>
     async Task<LayeredDisk?> OpenBaseAsync(VolumeReply volume, string? id)
     {
-        var catalog = new BackupCatalog(directory, ImageFile.Open, [volume.Image]);
+        var catalog = new BackupCatalog(directory, PlainFile.OpenImage, [volume.Image]);
         return VerifiesChains && catalog.All.Where(one => one.Manifest.Id == id).ToList() is [var only]
             && only.Disk == catalog.DiskOf(volume) && catalog.ProblemOf(only) is null
-            ? await BackupSet.TryOpenAsync(catalog.ChainOf(only).Select(link => link.File), ImageFile.Open) : null;
+            ? await BackupSet.TryOpenAsync(catalog.ChainOf(only).Select(link => link.File), PlainFile.OpenImage) : null;
     }
 
     async Task CheckBaseAsync(BackupCatalog catalog, List<StoredBackup> earlier, string? id, CancellationToken stop)
@@ -196,11 +216,11 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         {
             throw Refusal.Conflict($"the backup {file} already exists. Choose another checkpoint or directory.");
         }
-        var catalog = new BackupCatalog(directory, ImageFile.Open, [disk.Image]);
+        var catalog = new BackupCatalog(directory, PlainFile.OpenImage, [disk.Image]);
         var earlier = catalog.Of(catalog.DiskOf(volume));
         await (work.Since is null ? Task.CompletedTask : CheckBaseAsync(catalog, earlier, disk.Base, stop));
         // Another host with the same checkpoint name may have removed the empty folder.
-        Directory.CreateDirectory(path, Private);
+        Create(path);
         // A file without a manifest was left by a killed backup. One that appears later belongs to a concurrent backup, and stays.
         File.Delete(file);
         targets.Add(ExportTarget.At(file, replace: false));

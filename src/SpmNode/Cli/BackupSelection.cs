@@ -2,7 +2,6 @@ using System.IO.Enumeration;
 using System.Xml.Linq;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -73,7 +72,7 @@ sealed class BackupSelection(
 
     async Task<List<VolumeReply>> OfHostAsync(List<VolumeReply> tops, Func<VolumeReply, string?> watchedAs)
     {
-        var (catalog, defined) = (new BackupCatalog(directory, ImageFile.Open), await LibvirtSourcesAsync());
+        var (catalog, defined) = (new BackupCatalog(directory, PlainFile.OpenImage), await LibvirtSourcesAsync());
         var hosts = (await node.HostsAsync()).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
         // After a rename and a snapshot, only the image connects a disk with its backups.
         var orphans = catalog.All.Where(one => one.IsAutomatic).ExceptBy(tops.Select(catalog.DiskOf), one => one.Disk).ToList();

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
@@ -180,14 +179,14 @@ static class BackupVerbs
             if (places is [var root] && Directory.Exists(root)
                 && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
             {
-                (places, which) = ([.. BackupSet.ChainIn(root, which, moment, ImageFile.Open)], null);
+                (places, which) = ([.. BackupSet.ChainIn(root, which, moment, PlainFile.OpenImage)], null);
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
             }
             else if (moment is not null)
             {
                 throw Refusal.Invalid("--checkpoint needs one existing backup directory, as it was given to 'spm volume backup --to'.");
             }
-            var (opened, newest) = await BackupSet.OpenAsync(places, which, ImageFile.Open, stop);
+            var (opened, newest) = await BackupSet.OpenAsync(places, which, PlainFile.OpenImage, stop);
             using var content = opened;
             var (path, address) = CommonOptions.Target(parsed, lun, url);
             var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));

@@ -1,6 +1,5 @@
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -42,7 +41,7 @@ static class GuestBackup
     {
         var disks = archive.Definition.Disks.Where(disk => PortableXml.ImageOf(disk) is not null).ToList();
         var catalog = new BackupCatalog(
-            Path.GetDirectoryName(folder)!, ImageFile.Open, disks.ConvertAll(disk => $"{PortableXml.ImageOf(disk)}"));
+            Path.GetDirectoryName(folder)!, PlainFile.OpenImage, disks.ConvertAll(disk => $"{PortableXml.ImageOf(disk)}"));
         return
         [
             .. from disk in disks

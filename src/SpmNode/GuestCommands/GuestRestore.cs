@@ -5,7 +5,6 @@ using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
@@ -113,7 +112,7 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         {
             return completed;
         }
-        using var content = await LayeredDisk.OpenAsync(catalog.ChainOf(backup).Select(link => link.File), ImageFile.Open);
+        using var content = await LayeredDisk.OpenAsync(catalog.ChainOf(backup).Select(link => link.File), PlainFile.OpenImage);
         var request = new CreateVolumeRequest(
             $"{Guid.NewGuid()}"[..^key.Length] + key, null, 0, backup.Manifest.Format == "raw" ? "raw" : "cow", StagedAliasOf(disk),
             Request: new RequestIds(0, Guid.NewGuid()).Next(), Unique: true);

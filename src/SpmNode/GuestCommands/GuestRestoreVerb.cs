@@ -1,6 +1,5 @@
 using System.CommandLine;
 using OvirtSpm.Guests.Backups;
-using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -26,7 +25,7 @@ static class GuestRestoreVerb
                 // The user has named a checkpoint's folder, whose increments depend on its siblings.
                 (path, moment) = (parent, moment ?? Path.GetFileName(path));
             }
-            var catalog = new BackupCatalog(path, ImageFile.Open);
+            var catalog = new BackupCatalog(path, PlainFile.OpenImage);
             var (file, archive) = GuestArchives.Find(path, catalog, which, moment);
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {file}"));
             var restored = await new GuestRestore(archive, catalog, parsed.GetValue(name)?.Trim(), parsed.GetValue(json), stop)

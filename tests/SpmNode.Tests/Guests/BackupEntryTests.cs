@@ -1,0 +1,76 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Guests.Backups;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.SpmNode.Cli;
+
+namespace OvirtSpm.SpmNode.Tests.Guests;
+
+/// <summary>Links, special files and unusual names in a backup directory.</summary>
+public sealed class BackupEntryTests : IDisposable
+{
+    const string Image = "01234567-0000-4000-8000-000000000000", Name = "db-01234567";
+
+    readonly string root = Directory.CreateTempSubdirectory("spm-entries-").FullName;
+
+    string Backups => Path.Combine(root, "backups");
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Fact]
+    public void A_checkpoint_whose_name_begins_with_a_dot_is_listed()
+    {
+        Write($"{Backups}/.pre-upgrade");
+        Assert.Equal(".pre-upgrade", Assert.Single(Catalog().All).Manifest.Checkpoint);
+    }
+
+    [Fact]
+    public async Task Links_and_special_files_are_reported_and_never_read()
+    {
+        Write($"{root}/outside");
+        foreach (var checkpoint in new[] { "manifest", "data", "fifo" })
+        {
+            Write($"{Backups}/{checkpoint}");
+            File.Delete($"{Backups}/{checkpoint}/{Name}.{(checkpoint == "data" ? "qcow2" : "json")}");
+        }
+        File.CreateSymbolicLink($"{Backups}/manifest/{Name}.json", $"{root}/outside/{Name}.json");
+        File.CreateSymbolicLink($"{Backups}/data/{Name}.qcow2", $"{root}/outside/{Name}.qcow2");
+        Directory.CreateSymbolicLink($"{Backups}/folder", $"{root}/outside");
+        await HostTool.RunAsync("coreutils", "mkfifo", $"{Backups}/fifo/{Name}.json");
+
+        var catalog = await Task.Run(Catalog).WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
+        Assert.Contains("symbolic link", catalog.ProblemOf(Assert.Single(catalog.All)), StringComparison.Ordinal);
+        Assert.Contains("symbolic link", catalog.Unreadable[$"{Backups}/manifest/{Name}.qcow2"], StringComparison.Ordinal);
+        Assert.Contains("symbolic link", catalog.Unreadable[$"{Backups}/folder/{Name}.qcow2"], StringComparison.Ordinal);
+        Assert.Contains("not a regular file", catalog.Unreadable[$"{Backups}/fifo/{Name}.qcow2"], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(".locks", "")]
+    [InlineData($".locks/{Image}", "created")]
+    public void A_lock_creates_nothing_through_a_link(string link, string target)
+    {
+        var outside = Directory.CreateDirectory($"{root}/outside").FullName;
+        Directory.CreateDirectory(Path.GetDirectoryName($"{Backups}/{link}")!);
+        File.CreateSymbolicLink($"{Backups}/{link}", Path.Combine(outside, target));
+        Assert.Throws<Refusal>(() => BackupDirectory.Lock(Backups, Image));
+        Assert.Empty(Directory.GetFileSystemEntries(outside));
+    }
+
+    [Fact]
+    public void A_lock_excludes_that_of_an_earlier_release()
+    {
+        BackupDirectory.Lock(Backups, Image).Dispose();
+        using var earlier = new FileStream($"{Backups}/.locks/{Image}", FileMode.Open, FileAccess.ReadWrite, FileShare.None);
+        Assert.Equal(RefusalCode.Conflict, Assert.Throws<Refusal>(() => BackupDirectory.Lock(Backups, Image)).Code);
+    }
+
+    static void Write(string folder)
+    {
+        var checkpoint = Directory.CreateDirectory(folder).Name;
+        File.WriteAllText($"{folder}/{Name}.qcow2", "data");
+        new BackupManifest(BackupManifest.Current, checkpoint, checkpoint, null, null, Image, "db", 4, default, "")
+            .Write($"{folder}/{Name}.json");
+    }
+
+    BackupCatalog Catalog() => new(Backups, PlainFile.OpenImage);
+}
