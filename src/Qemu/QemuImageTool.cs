@@ -23,6 +23,26 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
     }
 
+    public async Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop)
+    {
+        await CheckAsync([image]);
+        if (image is not { Format: VolumeFormat.Cow, HasParent: true })
+        {
+            return;
+        }
+        var format = parent?.Slot?.Format ?? throw Refusal.Conflict($"volume {image.Volume} was not moved: its parent has not arrived.");
+        using var open = space.Open(image.Volume);
+        var header = (await Qcow2Image.OpenAsync(new VolumeImage(ServedLayers.Table(space, image)))).Extensions;
+        if (BackingRecord.Fault(header, parent.Uuid, format) is { } fault)
+        {
+            throw Refusal.Conflict($"volume {image.Volume} was not moved: {fault}. {BackingRecord.Advice(Guid.Parse(image.Volume))}.");
+        }
+        if (!BackingName.IsRelative(header.BackingFile!))
+        {
+            await SetBackingAsync(image, image with { Volume = parent.Name, Format = format }, mayWrite, stop);
+        }
+    }
+
     public async Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop)
     {
         await using var served = await ServeAsync(chain, null, _ => false);

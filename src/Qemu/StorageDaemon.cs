@@ -16,6 +16,7 @@ sealed class StorageDaemon : IAsyncDisposable
     const string SocketName = "chain.sock";
 
     static readonly TimeSpan QuitLimit = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan OpenLimit = TimeSpan.FromSeconds(1);
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     readonly Process process;
@@ -46,10 +47,12 @@ sealed class StorageDaemon : IAsyncDisposable
             "qemu-storage-daemon", [.. nodes, "--chardev", "stdio,id=qmp", "--monitor", "chardev=qmp"], directory,
             "qemu-storage-daemon is not installed; it is needed to open image chains. Install qemu-system-common.", keepInputOpen: true);
         var complaint = process.StandardError.ReadToEndAsync(CancellationToken.None);
+        // The daemon greets only after it has opened every layer.
+        var limits = QmpLimits.Default with { GreetingTimeout = QmpLimits.Default.GreetingTimeout + chain.Count * OpenLimit };
         try
         {
             var session = await QmpSession.OpenAsync(
-                new PipeStream(process.StandardOutput.BaseStream, process.StandardInput.BaseStream), QmpLimits.Default, clock, stop);
+                new PipeStream(process.StandardOutput.BaseStream, process.StandardInput.BaseStream), limits, clock, stop);
             return new StorageDaemon(process, session, directory, root, name, chain, clock);
         }
         catch (Exception failed)

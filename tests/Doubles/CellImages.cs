@@ -35,6 +35,8 @@ sealed class CellImages(ILun lun) : IImageTool
     /// <summary>What is wrong with the headers of volumes, by their names.</summary>
     public Dictionary<string, string> Faults { get; } = [];
 
+    public Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop) => CheckAsync([image]);
+
     public Task CheckAsync(IReadOnlyList<ImageLayer> layers) => layers.FirstOrDefault(layer => Faults.ContainsKey(layer.Volume)) is { } bad
         ? throw Refusal.Conflict(Faults[bad.Volume])
         : Task.CompletedTask;

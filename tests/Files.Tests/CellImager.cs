@@ -25,6 +25,8 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
 
     public Task<IReadOnlyList<string>> DiscardAsync(IReadOnlyList<SegmentReply> segments, Func<bool> mayWrite, Action<long>? done = null) => throw new NotSupportedException("a file gives its space back when it is removed");
 
+    public Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop) => CheckAsync([image]);
+
     public Task CheckAsync(IReadOnlyList<ImageLayer> layers) => Task.CompletedTask;
 
     public Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop) => Task.FromResult((long)Block);

@@ -89,7 +89,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             GuestName = order.GuestName, Link = order.Link?.Name, Expiry = order.Expiry,
         };
         using var held = await list.LockAsync(order.Disk);
-        if (await KeepAsync(wanted, order, top) is { } kept)
+        var kept = await KeepAsync(wanted, order, top);
+        if (kept is not null)
         {
             list.Put(wanted = kept);
             await (kept is { State: AttachmentState.Incoming, Peer: { } source } ? AnnounceAsync(kept, source, top) : Task.CompletedTask);
@@ -99,7 +100,15 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             wanted = await ActivateAsync(wanted, order, top);
         }
         var layers = chain.Select(host.Volumes.Present).Select(host.Links.Expose).ToList();
-        await BackingPaths.ProvideAsync(host.Links, layers);
+        try
+        {
+            await BackingPaths.ProvideAsync(host.Links, layers);
+        }
+        catch (Refusal) when (kept is null)
+        {
+            await EndAsync(wanted);
+            throw;
+        }
         if (order.Link is var (name, depth) && !layers[depth].IsSocket)
         {
             host.Links.Link(name, host.Links.Resolve(layers[depth].Path));

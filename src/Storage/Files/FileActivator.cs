@@ -95,7 +95,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             }
             foreach (var layer in settled)
             {
-                if (await ShareCheck.HeaderFaultAsync(domain.Storage, layer, layer.Info) is { } fault)
+                if (await ShareCheck.HeaderFaultAsync(domain.Storage, now, layer) is { } fault)
                 {
                     throw Refusal.Conflict($"volume {layer.Info.Name} cannot be used: {fault}.");
                 }

@@ -54,7 +54,7 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         await work.CopyAboveReserveAsync(cancel => arrival.Fill(segments, cancel), stop);
         var image = new ImageLayer(wanted.Name, wanted.Format, bytes, segments, arrival.Volume.Slot.HasParent);
         // Validate the image, because a guest in the source domain may have written an arbitrary header.
-        await imager.Content.CheckAsync([image]);
+        await imager.Content.AcceptAsync(image, work.Find(arrival.Volume.Slot.Parent), work.MayWrite, stop);
         await work.Space.ResizeAsync(
             wanted.Name, wanted.Format == VolumeFormat.Raw ? wanted.CapacityBytes : CowSizes.RoundUp(await imager.Content.EndOffsetAsync(image, stop), MovedVolume.FileUnitBytes));
         await work.Space.FlushAsync(wanted.Name);

@@ -26,7 +26,7 @@ static class ShareCheck
             foreach (var volume in volumes.All)
             {
                 var file = volumes.File(volume.Uuid)!;
-                var fault = await CheckImageAsync(storage, file);
+                var fault = await CheckImageAsync(storage, volumes, file);
                 var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
                 findings.Add(new(problems.Count == 0, "volume", problems.Count == 0 ? volume.Name : $"{volume.Name}: {string.Join("; ", problems)}"));
             }
@@ -51,21 +51,22 @@ static class ShareCheck
     }
 
     /// <returns>Why this program or QEMU would refuse the image; null if it is sound, or if its file or metadata is missing.</returns>
-    public static async Task<string?> CheckImageAsync(FileStorage storage, FileVolume file)
+    public static async Task<string?> CheckImageAsync(FileStorage storage, FileTable volumes, FileVolume file)
     {
-        var fault = await HeaderFaultAsync(storage, file, file.Info) ?? await ForeignOverlay.FaultAsync(storage, file);
+        var fault = await HeaderFaultAsync(storage, volumes, file) ?? await ForeignOverlay.FaultAsync(storage, file);
         if (fault is not null || file.Info.Slot?.Format != VolumeFormat.Cow || file.Info.Has(VolumeProblemKind.NoFile))
         {
             return fault;
         }
         using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
         var image = new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0));
-        return await VolumeHeader.QemuRefusalAsync(image, file.Info);
+        return await VolumeHeader.QemuRefusalAsync(image, file.Info, volumes.Find);
     }
 
     /// <returns>Why the image must not be opened; null if it is sound, or if its file or metadata is missing.</returns>
-    public static async Task<string?> HeaderFaultAsync(FileStorage storage, FileVolume file, VolumeInfo volume)
+    public static async Task<string?> HeaderFaultAsync(FileStorage storage, FileTable volumes, FileVolume file)
     {
+        var volume = file.Info;
         if (volume.Slot is not { Format: VolumeFormat.Cow } || volume.Has(VolumeProblemKind.NoFile))
         {
             return await TruncationAsync(storage, file);
@@ -73,7 +74,7 @@ static class ShareCheck
         using var open = storage.Share.OpenFile(file.Path, readOnly: true, storage.Description.BlockSize, 0);
         return open.Data.SizeBytes == 0 ? "its file is empty"
             : await VolumeHeader.FaultAsync(
-                new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume.Parent != Guid.Empty)
+                new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)), volume, volumes.Find)
                 ?? await TruncationAsync(storage, file);
     }
 

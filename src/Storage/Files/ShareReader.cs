@@ -57,7 +57,7 @@ sealed class ShareReader(IShare share) : IStoragePool
         return await DiskCheck.RunAsync(volumes.Find(reference), volumes.All, async layer =>
         {
             var file = volumes.File(layer.Uuid)!;
-            if (await ShareCheck.CheckImageAsync(storage, file) is { } fault)
+            if (await ShareCheck.CheckImageAsync(storage, volumes, file) is { } fault)
             {
                 return fault;
             }

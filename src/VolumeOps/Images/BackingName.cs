@@ -24,6 +24,51 @@ static partial class BackingName
         ? IsVolumeNode(name)
         : Relative().IsMatch(name) || Socket().IsMatch(name) || Device().IsMatch(name) || InDomain().IsMatch(name);
 
+    /// <summary>Whether a name is resolved in the directory of the image itself. Only such a name is valid on every host.</summary>
+    public static bool IsRelative(string name) => Relative().IsMatch(name);
+
+    /// <summary>Takes a name for which <see cref="IsVolume"/> holds.</summary>
+    /// <returns>The UUID in it; null if it has none.</returns>
+    public static Guid? VolumeOf(string name)
+    {
+        if (name.StartsWith("json:", StringComparison.Ordinal))
+        {
+            using var node = JsonDocument.Parse(name["json:".Length..]);
+            return Values(node.RootElement, ["export", "filename"], withBacking: false) is [var only] ? LastUuid(only) : null;
+        }
+        return LastUuid(Socket().IsMatch(name) ? name.Split('?')[0] : name);
+    }
+
+    /// <summary>Takes a name for which <see cref="IsVolume"/> holds.</summary>
+    /// <returns>The files, devices and sockets of the host that it leads to.</returns>
+    public static List<string> PathsOf(string name)
+    {
+        if (name.StartsWith("json:", StringComparison.Ordinal))
+        {
+            using var node = JsonDocument.Parse(name["json:".Length..]);
+            return Values(node.RootElement, ["server.path", "filename"], withBacking: true);
+        }
+        if (Socket().IsMatch(name))
+        {
+            return [Uri.UnescapeDataString(name.Split("?socket=", 2)[1])];
+        }
+        return IsRelative(name) ? [] : [name];
+    }
+
+    static List<string> Values(JsonElement node, string[] options, bool withBacking) =>
+    [
+        .. node.EnumerateObject().SelectMany(option => option.Name switch
+        {
+            "file" => Values(option.Value, options, withBacking),
+            "backing" when withBacking => Values(option.Value, options, withBacking),
+            var other when options.Contains(other) => [Text(option)],
+            _ => [],
+        }),
+    ];
+
+    static Guid? LastUuid(string text) => EndingUuid().Match(text) is { Success: true } found
+        ? Guid.Parse(found.Groups[1].Value.Replace("-", "", StringComparison.Ordinal)) : null;
+
     static bool IsVolumeNode(string name)
     {
         try
@@ -49,6 +94,9 @@ static partial class BackingName
     });
 
     static string Text(JsonProperty option) => option.Value.ValueKind == JsonValueKind.String ? option.Value.GetString()! : "";
+
+    [GeneratedRegex($@"({Uuid})(?:-spm)?\z")]
+    private static partial Regex EndingUuid();
 
     [GeneratedRegex($@"\A(?:\.\./{Uuid}/)*{Uuid}\z")]
     private static partial Regex Relative();

@@ -16,6 +16,13 @@ interface IImageTool
     /// </summary>
     Task CheckAsync(IReadOnlyList<ImageLayer> layers);
 
+    /// <summary>
+    /// Validates a volume that has arrived from another domain, where a guest or an operator may have written any header. A path of that
+    /// domain's hosts is replaced with the parent's UUID.
+    /// </summary>
+    /// <param name="parent">The parent in the pool's record; null if the volume has none.</param>
+    Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop);
+
     /// <summary>Computes the volume size needed for a flattened copy of the chain.</summary>
     Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop);
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
 
@@ -12,15 +11,24 @@ static class VolumeHeader
 {
     /// <returns>Why the image must not be opened, with advice, as a clause for an error message. Null if it is safe, or raw.</returns>
     /// <exception cref="IOException">The storage failed.</exception>
-    public static async ValueTask<string?> FaultAsync(SegmentTable table, VolumeInfo volume) => volume.Slot is { Format: VolumeFormat.Cow }
-        ? await FaultAsync(new VolumeImage(table), volume.Parent != Guid.Empty)
-        : null;
+    /// <param name="find">Looks up a volume in the pool's record.</param>
+    public static async ValueTask<string?> FaultAsync(IImageArea image, VolumeInfo volume, Func<Guid, VolumeInfo?> find)
+    {
+        if (volume.Slot is not { Format: VolumeFormat.Cow })
+        {
+            return null;
+        }
+        return await FaultAsync(image, volume.Parent != Guid.Empty, header =>
+            BackingRecord.NameFault(header, BackingRecord.ParentsOf(volume, find)) is { } fault
+                ? $"{fault}. {BackingRecord.Advice(volume.Uuid)}" : null);
+    }
 
     /// <param name="image">The contents of a qcow2 volume.</param>
     /// <param name="hasParent">
     /// Whether the slot records a parent. If not, QEMU gets no explicit backing node, and would follow the name in the header.
     /// </param>
-    public static async ValueTask<string?> FaultAsync(IImageArea image, bool hasParent)
+    /// <param name="compare">Compares a well-formed header with the record. Not needed by tools that are given the whole chain.</param>
+    public static async ValueTask<string?> FaultAsync(IImageArea image, bool hasParent, Func<Qcow2Extensions, string?>? compare = null)
     {
         try
         {
@@ -34,7 +42,7 @@ static class VolumeHeader
                     $"its header names the backing file '{below}', but the volume has no parent. {Origin}",
                 { Extensions.BackingFile: { } below } when !BackingName.IsVolume(below) =>
                     $"its header names the backing file '{below}', which is not a volume. {Origin}",
-                _ => null,
+                _ => compare?.Invoke(opened.Extensions),
             };
         }
         catch (Qcow2Refused gone) when (gone.Fault == Qcow2Fault.NotQcow2)
@@ -49,7 +57,7 @@ static class VolumeHeader
     }
 
     /// <summary>Finds what QEMU refuses in an image that is safe to open. Only the checks report it, so that it can be copied.</summary>
-    public static async ValueTask<string?> QemuRefusalAsync(IImageArea image, VolumeInfo volume)
+    public static async ValueTask<string?> QemuRefusalAsync(IImageArea image, VolumeInfo volume, Func<Guid, VolumeInfo?> find)
     {
         if (volume.Slot?.Format != VolumeFormat.Cow)
         {
@@ -59,6 +67,11 @@ static class VolumeHeader
         {
             var opened = await Qcow2Image.OpenAsync(image);
             opened.CheckLayout();
+            if (opened.Extensions.BackingFile is { } name && BackingName.VolumeOf(name) is { } below && find(below)?.Slot is { } parent
+                && BackingRecord.FormatFault(opened.Extensions, parent.Format) is { } fault)
+            {
+                return $"{fault}. {BackingRecord.Advice(volume.Uuid)}";
+            }
             if (opened.Header.Encryption != Qcow2Encryption.None && opened.Extensions.LuksHeader is null)
             {
                 return "its header claims an encryption that QEMU cannot open. Restore it from a backup";

@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps.Devices;
 using OvirtSpm.VolumeOps.Images;
@@ -25,9 +27,24 @@ public sealed class VolumeHeaderTests
     [InlineData($"nbd+unix:///{Parent}?socket=/run/spm/{Parent}.sock")]
     [InlineData($"/dev/{Image}/{Parent}")]
     [InlineData("/dev/mapper/aaaaaaaa--bbbb--4ccc--8ddd--eeeeeeeeeeee-11111111--2222--4333--8444--555555555555-spm")]
-    [InlineData($$$"""json:{"backing": {"driver": "raw", "file": {"driver": "host_device", "filename": "/dev/{{{Image}}}/{{{Parent}}}"}}, "driver": "qcow2", "file": {"server.path": "/s", "driver": "nbd", "export": "b", "server.type": "unix"}}""")]
-    public async Task A_parent_has_the_name_that_this_program_oVirt_or_a_live_job_gives_it(string name) =>
+    [InlineData($$$"""json:{"backing": {"driver": "raw", "file": {"driver": "host_device", "filename": "/dev/{{{Image}}}/{{{Parent}}}"}}, "driver": "qcow2", "file": {"server.path": "/s", "driver": "nbd", "export": "{{{Parent}}}", "server.type": "unix"}}""")]
+    [InlineData($"/mnt/nas/{Image}/images/{Image}/{Parent}")]
+    public async Task A_parent_has_the_name_that_this_program_oVirt_or_a_live_job_gives_it(string name)
+    {
         Assert.Null(await FaultAsync(Header(backing: name), hasParent: true));
+        var header = new Qcow2Extensions(name, "qcow2", null, null, null);
+        Assert.Null(BackingRecord.Fault(header, Guid.Parse(Parent), VolumeFormat.Cow));
+        Assert.Contains($"but its parent is {Image}", BackingRecord.Fault(header, Guid.Parse(Image), VolumeFormat.Cow));
+    }
+
+    [Theory]
+    [InlineData(Parent, "qcow2", VolumeFormat.Raw, "the format 'qcow2'")]
+    [InlineData(Parent, "vmdk", VolumeFormat.Raw, "the format 'vmdk'")]
+    [InlineData(Parent, null, VolumeFormat.Raw, "no format")]
+    [InlineData(Parent, "raw", VolumeFormat.Cow, "the format 'raw'")]
+    [InlineData(null, null, VolumeFormat.Cow, "no backing file")]
+    public void A_header_must_have_the_format_of_the_recorded_parent(string? name, string? stated, VolumeFormat format, string fault) =>
+        Assert.Contains(fault, BackingRecord.Fault(new Qcow2Extensions(name, stated, null, null, null), Guid.Parse(Parent), format));
 
     [Theory]
     [InlineData("/etc/shadow")]

@@ -18,6 +18,8 @@ internal sealed class SimImageTool(PoolWorld world) : IImageTool
         return Task.FromResult(top.SizeBytes);
     }
 
+    public Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop) => CheckAsync([image]);
+
     public Task CheckAsync(IReadOnlyList<ImageLayer> layers) =>
         throw new NotSupportedException();
 

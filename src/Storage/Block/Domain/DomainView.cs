@@ -77,7 +77,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     /// <exception cref="IOException">The storage failed.</exception>
     public async ValueTask<string?> HeaderFaultAsync(VolumeInfo volume) =>
         volume.Tags.IsUsable && Group.Find(volume.Name) is { IsLinear: true, Segments.Length: > 0 } lv && Domain.Devices.Missing(Group, lv) is null
-            ? await VolumeHeader.FaultAsync(Domain.Devices.Table(Group, lv), volume) ?? await TruncationAsync(volume)
+            ? await VolumeHeader.FaultAsync(new VolumeImage(Domain.Devices.Table(Group, lv)), volume, Find) ?? await TruncationAsync(volume)
             : null;
 
     /// <summary>For the checks: like <see cref="HeaderFaultAsync"/>, and also why QEMU would refuse the image.</summary>
@@ -86,7 +86,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         var fault = await HeaderFaultAsync(volume);
         if (fault is null && volume.Tags.IsUsable && ImageOf(volume) is { SizeBytes: > 0 } image)
         {
-            return await VolumeHeader.QemuRefusalAsync(image, volume);
+            return await VolumeHeader.QemuRefusalAsync(image, volume, Find);
         }
         return fault;
     }

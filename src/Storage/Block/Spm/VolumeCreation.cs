@@ -263,7 +263,9 @@ sealed class VolumeCreation(
             case (ImageOrigin.Arrival arrival, _):
                 await arrival.Fill(segments, filling.Stop);
                 // Validate the image, because a guest in the source domain may have written an arbitrary header.
-                await imager.Content.CheckAsync([new ImageLayer(wanted.Name, wanted.Format, arrival.Volume.AllocatedBytes, segments, arrival.Volume.Slot.HasParent)]);
+                await imager.Content.AcceptAsync(
+                    new ImageLayer(wanted.Name, wanted.Format, arrival.Volume.AllocatedBytes, segments, arrival.Volume.Slot.HasParent),
+                    term.Volumes.Find(wanted.Parent), term.Fence.MayWrite, filling.Stop);
                 break;
             case (_, VolumeFormat.Cow):
                 await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
