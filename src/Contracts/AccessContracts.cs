@@ -22,9 +22,16 @@ public sealed record AuthorityRequest : IVolumeGroupRequest<AuthorityReply>
 /// </param>
 /// <param name="Ends">The expiry time, by the clock of the node that validates the token; null for no expiry.</param>
 /// <param name="By">The user who requests the grant. The node fills this in.</param>
-public sealed record AddGrantRequest(string Name, string Role, string SecretHash, DateTimeOffset? Ends = null, string? By = null) : IVolumeGroupRequest<GrantReply>;
+public sealed record AddGrantRequest(string Name, string Role, string SecretHash, DateTimeOffset? Ends = null, string? By = null)
+    : IVolumeGroupRequest<GrantReply>
+{
+    /// <summary>For a mover: the only volume that it may fetch. By default, that is the first one that it asks for.</summary>
+    public string? Volume { get; init; }
+}
 
-/// <summary>Revokes a grant. Every host that can read the storage rejects its token within seconds.</summary>
+/// <summary>
+/// Revokes a grant, and the grants that its holder gave to movers. Every host that can read the storage rejects them within seconds.
+/// </summary>
 /// <param name="Role">Revoke the grant only if it has this role; null for any role.</param>
 public sealed record RemoveGrantRequest(string Name, string? Role = null) : IVolumeGroupRequest<GrantReply>;
 

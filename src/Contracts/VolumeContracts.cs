@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Json.Serialization;
 
 namespace OvirtSpm.Contracts;
@@ -127,7 +128,8 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
 /// <param name="Replaces">For an upload to a shared domain: an inactive disk whose image and name the volume takes over once it is
 /// complete. The disk's former top stays as a snapshot.</param>
 public sealed record CreateVolumeRequest(
-    string Volume, string? Image, long VirtualSizeBytes, string Format, string? Alias, bool NoZero = false, string? Request = null, string? Parent = null,
+    string Volume, string? Image, [Optional, DefaultParameterValue(0L)] long VirtualSizeBytes, string Format, string? Alias,
+    bool NoZero = false, string? Request = null, string? Parent = null,
     string? Source = null, bool Preallocate = false, string? Adopt = null, bool Now = false, bool Unique = false, bool Flat = false,
     string? Replaces = null)
     : IPoolRequest<VolumeReply>, ITaskRequest

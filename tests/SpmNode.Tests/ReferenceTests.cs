@@ -216,23 +216,18 @@ public sealed partial class ReferenceTests
     /// <returns>The answer of a node that knows another one as the SPM.</returns>
     static async Task<(HttpStatusCode Status, string Said)> AskAsync(HttpClient http, ServedRoute route)
     {
-        var answer = (HttpStatusCode.BadRequest, "");
-        // A body of several kinds is read only when it says of which it is; the others read either. A guard without "on" is only a look.
-        foreach (var body in new[] { """{"change":"share","on":true}""", """{"op":"flush"}""", """{"step":"end"}""" })
+        using var request = new HttpRequestMessage(new HttpMethod(route.Method), PathParameter().Replace(route.Path, AnyId));
+        if (route.Body is { } type)
         {
-            using var request = new HttpRequestMessage(new HttpMethod(route.Method), PathParameter().Replace(route.Path, AnyId));
-            request.Content = route.Method is "POST" or "PUT" or "PATCH" ? new StringContent(body, Encoding.UTF8, "application/json") : null;
-            // A scripted guest's task never ends.
-            request.Headers.Add("Prefer", "respond-async");
-            using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
-            // What the page follows never ends.
-            answer = (response.StatusCode, response.Content.Headers.ContentType?.MediaType == "text/event-stream" ? "" : await response.Content.ReadAsStringAsync());
-            if (response.StatusCode != HttpStatusCode.BadRequest)
-            {
-                break;
-            }
+            var body = JsonSerializer.Serialize(ApiExamples.All.First(type.IsInstanceOfType), type, WireJson.Options);
+            request.Content = new StringContent(body, Encoding.UTF8, "application/json");
         }
-        return answer;
+        // A scripted guest's task never ends.
+        request.Headers.Add("Prefer", "respond-async");
+        using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        // What the page follows never ends.
+        var isStream = response.Content.Headers.ContentType?.MediaType == "text/event-stream";
+        return (response.StatusCode, isStream ? "" : await response.Content.ReadAsStringAsync());
     }
 
     /// <summary>The words in front of the first argument or option.</summary>

@@ -17,7 +17,7 @@ static class DomainTransfer
         IStoragePool source, NodeClient target, ArrivalRequest request, IProgress<double> progress, CancellationToken stop,
         bool isPrivate = true)
     {
-        var (name, token) = isPrivate ? await GrantAsync(source) : ("", null);
+        var (name, token) = isPrivate ? await GrantAsync(source, request.Volume) : ("", null);
         var isOver = true;
         try
         {
@@ -50,15 +50,15 @@ static class DomainTransfer
         }
     }
 
-    /// <summary>Grants the destination pool access to the source's volumes, for long enough to move the largest disk.</summary>
+    /// <summary>Grants the destination pool access to one volume, for long enough to move the largest disk.</summary>
     /// <returns>No token if the source runs a release without tokens.</returns>
-    static async Task<(string Name, string? Token)> GrantAsync(IStoragePool source)
+    static async Task<(string Name, string? Token)> GrantAsync(IStoragePool source, string volume)
     {
         var (name, secret) = ($"move-{Guid.NewGuid():N}"[..13], AccessToken.NewSecret());
         try
         {
-            var grant = await source.AskAsync(
-                new AddGrantRequest(name, Mover, AccessToken.HashOf(secret), DateTimeOffset.UtcNow + PoolRoutes.LongestMove));
+            var ends = DateTimeOffset.UtcNow + PoolRoutes.LongestMove;
+            var grant = await source.AskAsync(new AddGrantRequest(name, Mover, AccessToken.HashOf(secret), ends) { Volume = volume });
             return (name, grant.Pin is { } pin ? new AccessToken(pin, grant.Number, secret).Reveal() : null);
         }
         catch (Refusal old) when (old.IsUnknownRoute)

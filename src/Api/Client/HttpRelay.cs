@@ -12,7 +12,7 @@ static class HttpRelay
     static readonly HashSet<string> ofConnection = new(StringComparer.OrdinalIgnoreCase)
     {
         "Authorization", "Cookie", "Origin", "Connection", "Host", "Keep-Alive", "Transfer-Encoding", "Upgrade", "Expect", "TE", "Trailer",
-        "Proxy-Connection", Access.CallerHeader,
+        "Proxy-Connection", Access.CallerHeader, Access.TransportHeader,
     };
 
     public static HttpRequestMessage RequestOf(HttpContext context, Uri there, Caller caller, HttpContent? content)
@@ -26,6 +26,7 @@ static class HttpRelay
             }
         }
         request.Headers.Add(Access.CallerHeader, caller.ToHeader(Operators.AddressOf(context)));
+        request.Headers.Add(Access.TransportHeader, Access.TransportOf(context));
         return request;
     }
 

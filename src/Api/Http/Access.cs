@@ -17,6 +17,11 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     /// <summary>Names the user for whom a node sends a request on its own host. Only an admin's is used, so it grants nothing.</summary>
     public const string OnBehalfHeader = "Spm-On-Behalf-Of";
 
+    /// <summary>The transport of the client of a relayed request. It is trusted only from the gateway.</summary>
+    public const string TransportHeader = "Spm-Transport";
+
+    static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>
     /// Sets up the peer lookup for a connection. It runs only when a route needs it, and its result is cached for the connection.
     /// </summary>
@@ -68,6 +73,17 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
         ? request : throw new Refusal(RefusalCode.Denied, Lacks(caller ?? new Caller(Role.None, "somebody"), least));
 
     public static bool IsFromGateway(HttpContext context) => context.Features.Get<Gateway>() is not null;
+
+    /// <returns><c>socket</c>, <c>http</c> or <c>https</c>.</returns>
+    public static string TransportOf(HttpContext context)
+    {
+        if (context.Request.IsHttps || context.Connection.RemoteIpAddress is not null)
+        {
+            return context.Request.IsHttps ? "https" : "http";
+        }
+        return IsFromGateway(context) && $"{context.Request.Headers[TransportHeader]}" is ("http" or "https") and var relayed
+            ? relayed : "socket";
+    }
 
     /// <returns>The caller of an admitted request; null if the route did not need to identify it.</returns>
     public static Caller? CallerOf(HttpContext context) => context.Features.Get<Caller>() ?? context.Features.Get<Peer>()?.Known;
@@ -122,7 +138,33 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
                 + "'spm access list' on a host of the pool shows who has access.");
             return;
         }
-        await AdmitAsync(caller, least, context, next);
+        using var ended = new CancellationTokenSource();
+        var watching = AbortWithTokenAsync(token, context, ended.Token);
+        try
+        {
+            await AdmitAsync(caller, least, context, next);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            await watching;
+        }
+    }
+
+    /// <summary>
+    /// Aborts an open request when its token is revoked or expires. Only this process can: it does not pass the token on.
+    /// </summary>
+    async Task AbortWithTokenAsync(AccessToken token, HttpContext context, CancellationToken ended)
+    {
+        do
+        {
+            await Task.Delay(RecheckInterval, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!ended.IsCancellationRequested && await auth!.FindAsync(token) is not null);
+        if (!ended.IsCancellationRequested)
+        {
+            context.Abort();
+        }
     }
 
     static Task AdmitAsync(Caller caller, Role least, HttpContext context, RequestDelegate next)

@@ -13,7 +13,7 @@ static class AccessRoutes
             Access.CallerOf(http) is not { Role: Role.Member } ? throw new Refusal(RefusalCode.Denied,
                 "the CA key is only sent to hosts of the pool.")
             : auth?.Key is { } key ? Results.Text(key) : throw Refusal.NotFound("this host does not have the pool's CA key."));
-        app.MapPost("/v1/authority/renew", Role.Admin, (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () => ApiServer.Audited(
-            node, http, "access ca --renew", auth?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
+        app.MapPost("/v1/authority/renew", Role.Admin, "access ca --renew", (HttpRequest http) => ApiServer.AtLeaderAsync(node, http, () =>
+            ApiServer.Audited(node, http, auth?.RenewAsync() ?? throw Refusal.Unavailable("this node accepts only local clients."))));
     }
 }

@@ -16,19 +16,14 @@ static class ApiErrors
         using var scope = new LogScope("request", context.TraceIdentifier);
         // Log only the method and path: headers, queries and bodies may contain secrets.
         DiagnosticLog.Api.Debug($"{request.Method} {request.Path}");
-        if (ApiServer.IsUpload(request) && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {
-            // Even a refused upload must be read to its end, or the sender never sees the error.
-            limit.MaxRequestBodySize = request.ContentLength;
+            // Set it before anything can refuse: even a refused upload must be read to its end, or the sender never sees the error.
+            limit.MaxRequestBodySize = BodyLimit.Of(request);
         }
         try
         {
             await next(context);
-            if (response is { StatusCode: StatusCodes.Status413PayloadTooLarge, HasStarted: false })
-            {
-                var tooLarge = Refusal.Invalid($"the request is larger than {ApiServer.LargestRequestBytes >> 10} KiB.");
-                await ReplyAsync(context, tooLarge, response.StatusCode);
-            }
         }
         catch (Exception failed)
         {
@@ -45,6 +40,7 @@ static class ApiErrors
 
     static Refusal RefusalOf(HttpContext context, Exception failed) => failed switch
     {
+        BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } => BodyLimit.Exceeded(context.Request),
         BadHttpRequestException bad => Refusal.Invalid($"the request cannot be read: {Why(context.Request, bad)}"),
         // The serializer has no exception type of its own for a polymorphic body without its discriminator.
         NotSupportedException when failed.Message.Contains("type discriminator", StringComparison.Ordinal) => Refusal.Invalid(

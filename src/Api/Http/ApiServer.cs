@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace OvirtSpm.Api.Http;
 
@@ -15,11 +16,6 @@ namespace OvirtSpm.Api.Http;
 /// </summary>
 static class ApiServer
 {
-    /// <summary>
-    /// Far above any valid request. Larger bodies would take memory and time from a node that must renew leases. Disk uploads are exempt.
-    /// </summary>
-    public const long LargestRequestBytes = 64 << 10;
-
     /// <summary>Directs a request to another host of the pool, by name or host id.</summary>
     public const string HostHeader = "Spm-Host";
 
@@ -53,7 +49,7 @@ static class ApiServer
                     }
                 });
             }
-            kestrel.Limits.MaxRequestBodySize = LargestRequestBytes;
+            kestrel.Limits.MaxRequestBodySize = BodyLimit.JsonBytes;
         });
         if (service is not null)
         {
@@ -85,6 +81,7 @@ static class ApiServer
         app.UseRouting();
         app.Use(access.CheckAsync);
         app.Use(RouteNames.DecodeAsync);
+        app.Use(new RequestCheck(app.Services.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions).RunAsync);
         if (settings.Forwarder is { } forwarder)
         {
             app.Use((context, next) => EnableForwardingAsync(forwarder, context, next));
@@ -96,7 +93,7 @@ static class ApiServer
         MapLocal(app, node);
         MapHosts(app, node);
         AccessRoutes.Map(app, node, settings.RemoteAuth);
-        DiskRoutes.Map(app, settings.Disks);
+        DiskRoutes.Map(app, node, settings.Disks);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node);
@@ -139,42 +136,52 @@ static class ApiServer
 
     static void MapLocal(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/events", Role.Member, (EventNotice notice) => node.Take(notice));
-        app.MapPost("/v1/volumes/{volume}/activate", Role.Operator, (string volume, bool? readOnly, bool? exclusive) =>
+        app.MapPost("/v1/events", Role.Member, "report events",
+            (EventNotice notice, HttpContext http) => node.Take(Operators.Attributed(notice, http)));
+        app.MapPost("/v1/volumes/{volume}/activate", Role.Operator, "volume activate '{volume}'",
+            (string volume, bool? readOnly, bool? exclusive) =>
             node.ActivateAsync(volume, readOnly ?? false, exclusive ?? false));
-        app.MapPost("/v1/volumes/{volume}/deactivate", Role.Operator, (string volume, bool? force) =>
+        app.MapPost("/v1/volumes/{volume}/deactivate", Role.Operator, "volume deactivate '{volume}'", (string volume, bool? force) =>
             node.DeactivateAsync(volume, force ?? false));
         app.MapGet("/v1/guests", Role.Viewer, node.Guests);
-        app.MapPost("/v1/guests", Role.Operator, (WatchGuestRequest request) => node.WatchGuestAsync(request));
-        app.MapDelete("/v1/guests/{name}", Role.Operator, (string name) => node.ForgetGuestAsync(name));
+        app.MapPost("/v1/guests", Role.Operator, "guest watch '{name|qmp}'", (WatchGuestRequest request) => node.WatchGuestAsync(request));
+        app.MapDelete("/v1/guests/{name}", Role.Operator, "guest forget '{name}'", (string name) => node.ForgetGuestAsync(name));
     }
 
     static void MapHosts(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/handover", Role.Member, (HandOverRequest request, HttpRequest http) =>
+        app.MapPost("/v1/handover", Role.Member, "host handover to '{to}'", (HandOverRequest request, HttpRequest http) =>
             AtLeaderAsync(
                 node, http,
                 () => Audited(node, http, $"host handover{(request.To is { } to ? $" to '{to}'" : "")}: {request.Why ?? "no reason given"}",
                     node.Hosts.HandOverAsync(request))));
-        app.MapPost("/v1/handover/notice", Role.Member, (HandOverNotice notice) => node.Hosts.HandleNoticeAsync(notice));
-        app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, async (string host, HostWishesRequest request, HttpRequest http) =>
+        app.MapPost("/v1/handover/notice", Role.Member, "handover notice {stage} from host id {from}",
+            (HandOverNotice notice) => node.Hosts.HandleNoticeAsync(notice));
+        app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, "host prefer '{host}'",
+            async (string host, HostWishesRequest request, HttpRequest http) =>
             await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http)
                 : Results.Ok(await Audited(node, http, DescribePreferences(host, request), node.Hosts.SetPreferencesAsync(request))));
-        app.MapPost("/v1/rekey", Role.Admin, (HttpRequest http) => Audited(node, http, "host rekey", node.Hosts.RekeyAsync()));
-        app.MapPost("/v1/hosts/{host}/confirm-dead", Role.Admin, (string host, ConfirmDeadRequest request, HttpRequest http) =>
-            AtLeaderAsync(
-                node, http, () => Audited(node, http, $"host confirm-dead '{host}'", node.Hosts.ConfirmDeadAsync(host, request))));
+        app.MapPost("/v1/rekey", Role.Admin, "host rekey", (HttpRequest http) => Audited(node, http, node.Hosts.RekeyAsync()));
+        app.MapPost("/v1/hosts/{host}/confirm-dead", Role.Admin, "host confirm-dead '{host}'",
+            (string host, ConfirmDeadRequest request, HttpRequest http) =>
+            AtLeaderAsync(node, http, () => Audited(node, http, node.Hosts.ConfirmDeadAsync(host, request))));
     }
 
     static string DescribePreferences(string host, HostWishesRequest request) => request.Maintenance is { } on
         ? $"host maintenance '{host}' {(on ? "on" : "off")}" : $"host prefer '{host}' {request.Preference}";
 
     /// <summary>Describes an operation for the audit log, and adds it to the event log if it succeeds.</summary>
-    internal static async Task<T> Audited<T>(INodeService node, HttpRequest http, string what, Task<T> doing)
+    internal static Task<T> Audited<T>(INodeService node, HttpRequest http, string what, Task<T> doing)
     {
         Audit.Describe(http.HttpContext, what);
+        return Audited(node, http, doing);
+    }
+
+    /// <summary>Adds the route's description to the event log if the operation succeeds.</summary>
+    internal static async Task<T> Audited<T>(INodeService node, HttpRequest http, Task<T> doing)
+    {
         var done = await doing;
-        Operators.Note(node.History, http, what);
+        Operators.Note(node.History, http, Audit.DescriptionOf(http.HttpContext));
         return done;
     }
 
@@ -204,19 +211,15 @@ static class ApiServer
 
         async Task<IResult> HereAsync()
         {
+            MoveRoutes.RequireOwn(node, http.HttpContext);
             var result = await act();
             return answer is null ? Results.Ok(result) : answer(result);
         }
     }
 
-    /// <summary>Buffers the body, except for disk uploads, so that the request can still be forwarded after it has been parsed.</summary>
     static Task EnableForwardingAsync(IForwarder forwarder, HttpContext context, RequestDelegate next)
     {
         context.Features.Set(forwarder);
-        if (!IsUpload(context.Request))
-        {
-            context.Request.EnableBuffering((int)LargestRequestBytes);
-        }
         return next(context);
     }
 
@@ -245,9 +248,6 @@ static class ApiServer
         // HTTP/1.0 has no status 307.
         && forwarder.ShouldForward(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
             ? new Forwarded(forwarder, url, caller) : null;
-
-    internal static bool IsUpload(HttpRequest request) =>
-        HttpMethods.IsPut(request.Method) && !request.Path.StartsWithSegments("/v1/attachments");
 
     sealed class Forwarded(IForwarder forwarder, string url, Caller caller) : IResult
     {

@@ -1,29 +1,43 @@
+using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
 /// <summary><c>/v1/attachments</c> and <c>/v1/libvirt</c>: served by the node on the guest's host.</summary>
-static class AttachmentRoutes
+static partial class AttachmentRoutes
 {
     const string Disk = "/v1/attachments/{disk}";
 
     public static void Map(WebApplication app, INodeService node)
     {
-        app.MapMethods(Disk, ["PUT"], Role.Operator, (string disk, AttachRequest? request) => Of(node).AttachAsync(disk, request ?? new()));
+        app.MapMethods(Disk, ["PUT"], Role.Operator, "disk attach '{disk}'",
+            (string disk, AttachRequest? request) => Of(node).AttachAsync(disk, request ?? new()));
         app.MapGet(Disk, Role.Viewer, (string disk) => Of(node).GetAsync(disk));
-        app.MapDelete(Disk, Role.Operator, (string disk) => Of(node).DetachAsync(disk));
+        app.MapDelete(Disk, Role.Operator, "disk detach '{disk}'", (string disk) => Of(node).DetachAsync(disk));
         ILibvirtGuests Libvirt() => node.Libvirt ?? throw NotShared;
-        app.MapPost("/v1/libvirt/hook", Role.Operator, (LibvirtHookRequest request) => Libvirt().HookAsync(request));
+        app.MapPost("/v1/libvirt/hook", Role.Operator, "libvirt hook {operation}", (LibvirtHookRequest request, HttpContext http) =>
+        {
+            Audit.Describe(http, $"libvirt hook {request.Operation} '{GuestName().Match(request.Xml).Groups[1].Value}'");
+            return Libvirt().HookAsync(request);
+        });
         // These routes require an admin, because they change libvirt's domains and directories as root.
-        app.MapPost("/v1/libvirt/disks", Role.Admin, (PlugDiskRequest request) => Libvirt().PlugAsync(request));
-        app.MapPost("/v1/libvirt/removals", Role.Admin, (UnplugDiskRequest request) => Libvirt().UnplugAsync(request));
-        app.MapPost("/v1/libvirt/imports", Role.Admin, (ImportDisksRequest request) => Libvirt().ImportAsync(request));
-        app.MapPost("/v1/libvirt/moves", Role.Admin, (MovedDiskRequest request) => Libvirt().FollowMoveAsync(request));
-        app.MapPost("/v1/libvirt/paths", Role.Admin, () => Libvirt().PublishAsync());
+        app.MapPost("/v1/libvirt/disks", Role.Admin, "guest attach '{domain}' '{disk}'", (PlugDiskRequest request, HttpRequest http) =>
+            ApiServer.Audited(node, http, Libvirt().PlugAsync(request)));
+        app.MapPost("/v1/libvirt/removals", Role.Admin, "guest detach '{domain}' '{disk}'", (UnplugDiskRequest request, HttpRequest http) =>
+            ApiServer.Audited(node, http, Libvirt().UnplugAsync(request)));
+        app.MapPost("/v1/libvirt/imports", Role.Admin, "guest import '{domain}': {step}", (ImportDisksRequest request, HttpRequest http) =>
+            request.Step == "wait" ? Libvirt().ImportAsync(request) : ApiServer.Audited(node, http, Libvirt().ImportAsync(request)));
+        app.MapPost("/v1/libvirt/moves", Role.Admin, "point libvirt's domains to the moved disk '{disk}'", (MovedDiskRequest request) =>
+            Libvirt().FollowMoveAsync(request));
+        app.MapPost("/v1/libvirt/paths", Role.Admin, "publish the disks' paths on this host", () => Libvirt().PublishAsync());
     }
 
     public static IAttachments Of(INodeService node) => node.Attachments ?? throw NotShared;
 
     static Refusal NotShared => Refusal.Unsupported(
         "attachments are for domains on a LUN or in a directory. On local storage, use 'spm volume activate --print libvirt'.");
+
+    [GeneratedRegex("<name>([^<]{0,255})")]
+    private static partial Regex GuestName();
 }

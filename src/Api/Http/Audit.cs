@@ -19,7 +19,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     const int MaxDenialsPerSecond = 10;
 
     /// <summary>
-    /// Routes for notices between nodes. They are excluded by path, because earlier releases have no key that identifies them as hosts.
+    /// Routes for notices between nodes. They are excluded for a local admin too, because earlier releases have no key.
     /// </summary>
     static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events"];
 
@@ -54,7 +54,11 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     }
 
     /// <summary>Sets the operation and the request id for the request's audit line.</summary>
-    public static void Describe(HttpContext context, string? what, string? request = null) => context.Features.Set(new Subject(what, request));
+    /// <param name="what">Null keeps the description that the request has.</param>
+    public static void Describe(HttpContext context, string? what, string? request = null) =>
+        context.Features.Set(new Subject(what ?? DescriptionOf(context), request));
+
+    public static string? DescriptionOf(HttpContext context) => context.Features.Get<Subject>()?.What;
 
     /// <summary>Marks the request as denied, with the reason.</summary>
     public static void Refuse(HttpContext context, string why) => context.Features.Set(new Reason(why));
@@ -80,7 +84,8 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
         || context.Response.StatusCode is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden;
 
     static bool IsAuditedRoute(HttpContext context) => context.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: { } route }
-        && !amongHosts.Contains(route) && !route.EndsWith("/content", StringComparison.Ordinal);
+        && !(amongHosts.Contains(route) && Access.CallerOf(context) is { MayBeHost: true })
+        && !route.EndsWith("/content", StringComparison.Ordinal);
 
     void Refused(HttpContext context)
     {
@@ -131,7 +136,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
         static string? Redact(string? text) => text is null ? null : Secrets.Redact(text);
         return new AuditLine(
             kind, clock.GetUtcNow(), caller?.Who, caller?.Role.ToString().ToLowerInvariant(),
-            context.Connection is { RemoteIpAddress: null } ? "socket" : context.Request.IsHttps ? "https" : "http", Operators.AddressOf(context),
+            Access.TransportOf(context), Operators.AddressOf(context),
             Secrets.Redact($"{context.Request.Method} {context.Request.Path}"), Redact(subject?.What), subject?.Request,
             context.Response.StatusCode, Redact(context.Features.Get<Reason>()?.Why), Id: context.TraceIdentifier);
     }

@@ -10,6 +10,15 @@ sealed record Caller(Role Role, string Who, bool HasToken = false, string? From 
 
     public bool IsAnonymous => ReferenceEquals(this, Anonymous);
 
+    /// <summary>A host of the pool, or a local admin: that is how a host without a published key appears.</summary>
+    public bool MayBeHost => Role >= Role.Member && !HasToken;
+
+    /// <summary>The name of a mover's grant; null for any other role.</summary>
+    /// <remarks>The name is quoted in <see cref="Who"/>, which is all that a forwarding host passes on.</remarks>
+    public string? Mover => Role == Role.Mover ? GrantName : null;
+
+    string GrantName => Who.LastIndexOf('\'') is > 0 and var end ? Who[1..end] : Who;
+
     /// <summary>Encodes the caller and its address for a forwarded request.</summary>
     public string ToHeader(string? from) => $"{Role} {Uri.EscapeDataString(Who)} {(HasToken ? "token" : "user")} {from}".TrimEnd();
 

@@ -25,13 +25,29 @@ static class DefinitionRoutes
         async Task<DefinitionReply> ChangeAsync(DefinitionStep step) => (await Definitions().StepAsync(step)).Guest!;
 
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
-        app.MapMethods(Guest, ["PUT"], Role.Admin, (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-            ApiServer.Audited(node, http, $"guest register '{guest}'", ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml))));
-        app.MapDelete(Guest, Role.Admin, (string guest, HttpRequest http) =>
-            ApiServer.Audited(node, http, $"guest unregister '{guest}'", ChangeAsync(new(DefinitionAction.Unregister, guest))));
-        app.MapPost($"{Guest}/start", Role.Admin, (string guest, HttpRequest http) =>
-            ApiServer.Audited(node, http, $"guest start '{guest}'", Definitions().StartAsync(guest)));
-        // An archive exceeds the size limit of a POST.
-        app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, (DefinitionStep step) => Definitions().StepAsync(step));
+        app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
+            (string guest, RegisterGuestRequest? request, HttpRequest http) =>
+                ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml))));
+        app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, HttpRequest http) =>
+            ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest))));
+        app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>
+            ApiServer.Audited(node, http, Definitions().StartAsync(guest)));
+        // An archive needs a larger BodyLimit than the other requests.
+        app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
+            (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions(), step, http));
+    }
+
+    /// <summary>Only a step that registers or removes a guest is an event. The others are parts of another operation.</summary>
+    static async Task<DefinitionStepReply> StepAsync(INodeService node, IGuestDefinitions guests, DefinitionStep step, HttpRequest http)
+    {
+        var reply = await guests.StepAsync(step);
+        if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
+            or DefinitionAction.Receive or DefinitionAction.Drop)
+        {
+            var what = $"guest {step.Action.ToString().ToLowerInvariant()} '{reply.Guest?.Name ?? step.Guest}'";
+            Audit.Describe(http.HttpContext, what);
+            Operators.Note(node.History, http, what);
+        }
+        return reply;
     }
 }

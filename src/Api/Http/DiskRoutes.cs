@@ -12,26 +12,34 @@ static class DiskRoutes
 
     static readonly PoolRoute[] changes =
     [
-        new(Post, "/disks", Role.Operator, (CreateDiskRequest request) => request),
-        new(Post, $"{Disk}/clones", Role.Operator, (string disk, CloneDiskRequest request) => request with { Disk = disk }),
-        new(Post, $"{Disk}/resize", Role.Operator, (string disk, ResizeDiskRequest request) => request with { Disk = disk }),
-        new(Post, $"{Disk}/snapshots", Role.Operator, (string disk, SnapshotDiskRequest request) => request with { Disk = disk }),
-        new(Delete, Disk + "/snapshots/{snapshot}", Role.Operator,
+        new(Post, "/disks", Role.Operator, "disk create '{name}'", (CreateDiskRequest request) => request),
+        new(Post, $"{Disk}/clones", Role.Operator, "disk clone '{disk}' to '{name}'",
+            (string disk, CloneDiskRequest request) => request with { Disk = disk }),
+        new(Post, $"{Disk}/resize", Role.Operator, "disk resize '{disk}' to {sizeBytes} bytes",
+            (string disk, ResizeDiskRequest request) => request with { Disk = disk }),
+        new(Post, $"{Disk}/snapshots", Role.Operator, "snapshot create '{disk}' '{name}'",
+            (string disk, SnapshotDiskRequest request) => request with { Disk = disk }),
+        new(Delete, Disk + "/snapshots/{snapshot}", Role.Operator, "snapshot delete '{disk}' '{snapshot}'",
             (string disk, string snapshot, bool? pull, long? bytesPerSecond, string? request) =>
                 new DeleteSnapshotRequest(snapshot, pull ?? false, bytesPerSecond ?? 0) { Disk = disk, Request = request }),
-        new(Post, $"{Disk}/revert", Role.Operator, (string disk, RevertDiskRequest request) => request with { Disk = disk }),
-        new(Post, $"{Disk}/compact", Role.Operator, (string disk, CompactDiskRequest? request) => (request ?? new()) with { Disk = disk }),
+        new(Post, $"{Disk}/revert", Role.Operator, "snapshot revert '{disk}' '{snapshot}'",
+            (string disk, RevertDiskRequest request) => request with { Disk = disk }),
+        new(Post, $"{Disk}/compact", Role.Operator, "disk compact '{disk}'",
+            (string disk, CompactDiskRequest? request) => (request ?? new()) with { Disk = disk }),
         // A move needs an admin, because the caller may have no role in the other domain.
-        new(Post, $"{Disk}/move", Role.Admin, (string disk, MoveDiskRequest request) => request with { Disk = disk }),
-        new(Post, $"{Disk}/protection", Role.Operator, (string disk) => new ProtectDiskRequest(On: true) { Disk = disk }),
-        new(Delete, $"{Disk}/protection", Role.Operator, (string disk) => new ProtectDiskRequest(On: false) { Disk = disk }),
-        new(Delete, Disk, Role.Operator, (string disk, bool? wipe, bool? discard, string? request) =>
+        new(Post, $"{Disk}/move", Role.Admin, "disk move '{disk}' to '{to}'",
+            (string disk, MoveDiskRequest request) => request with { Disk = disk }),
+        new(Post, $"{Disk}/protection", Role.Operator, "disk protect '{disk}'",
+            (string disk) => new ProtectDiskRequest(On: true) { Disk = disk }),
+        new(Delete, $"{Disk}/protection", Role.Operator, "disk unprotect '{disk}'",
+            (string disk) => new ProtectDiskRequest(On: false) { Disk = disk }),
+        new(Delete, Disk, Role.Operator, "disk delete '{disk}'", (string disk, bool? wipe, bool? discard, string? request) =>
             new DeleteDiskRequest(wipe ?? false, discard ?? false) { Disk = disk, Request = request }),
-        new(Post, "/drains/domain", Role.Admin, (DrainDomainRequest request) => request),
-        new(Post, "/drains/device", Role.Admin, (DrainLunRequest request) => request),
+        new(Post, "/drains/domain", Role.Admin, "domain drain to '{to}'", (DrainDomainRequest request) => request),
+        new(Post, "/drains/device", Role.Admin, "domain drain-device '{device}'", (DrainLunRequest request) => request),
     ];
 
-    public static void Map(WebApplication app, IDiskService? service)
+    public static void Map(WebApplication app, INodeService node, IDiskService? service)
     {
         IDiskService Disks() => service ?? throw Refusal.Unsupported("this server has no disk service.");
         static Caller Who(HttpRequest http) => Access.CallerOf(http.HttpContext) is { IsAnonymous: false } known
@@ -43,10 +51,14 @@ static class DiskRoutes
         app.MapGet("/v1/disk-tasks", Role.Viewer, () => Disks().Tasks);
         app.MapGet("/v1/disk-tasks/{task}", Role.Viewer, (string task, double? wait, HttpRequest http) =>
             Disks().TaskAsync(Who(http), task, TaskRoutes.Wait(wait)));
-        app.MapDelete("/v1/disk-tasks/{task}", Role.Operator, (string task, HttpRequest http) => Disks().CancelAsync(Who(http), task));
+        app.MapDelete("/v1/disk-tasks/{task}", Role.Operator, "task cancel {task}",
+            async (string task, HttpRequest http) =>
+            // The node that runs a task records its cancellation.
+            await Disks().CancelAsync(Who(http), task) is var reply && HostOf(task) == node.Status().HostId
+                ? TaskRoutes.Cancelled(node, http, reply) : reply);
         foreach (var route in changes)
         {
-            app.MapMethods($"/v1{route.Path}", [route.Method.Method], route.Least, route.Bind, async (http, request) =>
+            app.MapMethods($"/v1{route.Path}", [route.Method.Method], route.Least, route.What, route.Bind, async (http, request) =>
                 await Disks().RunAsync(Who(http), (DiskRequest)request!, waits: !TaskRoutes.IsAsync(http)) is var task && task.HasEnded
                     ? Results.Ok(task) : Results.Accepted($"/v1/disk-tasks/{task.Task}", task));
         }

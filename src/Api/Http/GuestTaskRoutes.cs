@@ -11,7 +11,7 @@ static class GuestTaskRoutes
         IGuestTasks Tasks() => node.GuestTasks ?? throw Refusal.Unsupported(LocalDomain.NoChains);
 
         app.MapGet("/v1/guest-tasks", Role.Viewer, () => node.GuestTasks?.List() ?? []);
-        app.MapPost("/v1/guest-tasks", Role.Operator, (GuestWork work, HttpRequest http) =>
+        app.MapPost("/v1/guest-tasks", Role.Operator, "{work} of '{guest|disks}'", (GuestWork work, HttpRequest http) =>
         {
             // These need an admin: a move accesses the other pool as root, and a migration sends the guest's memory to a given address.
             Access.Require(http.HttpContext, work is GuestWork.Move or GuestWork.Migrate { Via: not null } ? Role.Admin : Role.Operator, work);
@@ -19,14 +19,18 @@ static class GuestTaskRoutes
                 $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
         });
         app.MapGet("/v1/guest-tasks/{task}", Role.Viewer, (string task, double? wait) => Tasks().GetAsync(task, TaskRoutes.Wait(wait)));
-        app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, (string task) => Tasks().Cancel(task));
-        app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, (string task) => Tasks().Finish(task));
-        app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, (string volume) => Tasks().PrepareMigrationAsync(volume));
-        app.MapPost("/v1/backups", Role.Operator, async (BackupReport report) =>
+        app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, "task cancel {task}", (string task, HttpRequest http) =>
+            TaskRoutes.Cancelled(node, http, Tasks().Cancel(task)));
+        app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, "task finish {task}", (string task) => Tasks().Finish(task));
+        app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, "prepare the migration of '{volume}'",
+            (string volume) => Tasks().PrepareMigrationAsync(volume));
+        app.MapPost("/v1/backups", Role.Operator, "report the backup of {disks}", async (BackupReport report) =>
             node.Backups?.Record(report, await node.AskAsync(new ListVolumesRequest())) ?? []);
         app.MapGet("/v1/backup-locations", Role.Operator, () => node.Backups?.Locations ?? []);
-        app.MapPost("/v1/backup-locations", Role.Operator, (BackupLocation location) => node.Backups?.Record(location) ?? []);
-        app.MapPost("/v1/peer-steps", Role.Member, (PeerStep step) => step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
+        app.MapPost("/v1/backup-locations", Role.Operator, "record the backup directory '{path}' of '{machine}'",
+            (BackupLocation location) => node.Backups?.Record(location) ?? []);
+        app.MapPost("/v1/peer-steps", Role.Member, "step {step} for {task|disk|disks}",
+            (PeerStep step) => step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
             ? AttachmentRoutes.Of(node).AnswerAsync(step) : Tasks().AnswerAsync(step));
     }
 }

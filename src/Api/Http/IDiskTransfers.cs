@@ -13,7 +13,11 @@ interface IDiskTransfers
     Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null);
 
     /// <summary>Returns when the volume is locked and readable, or is found not to exist.</summary>
-    Task<DepartureReply> BeginDepartureAsync(DepartureRequest request);
+    /// <param name="mover">The name of the caller's grant if it has the role mover; otherwise null.</param>
+    Task<DepartureReply> BeginDepartureAsync(DepartureRequest request, string? mover = null);
+
+    /// <summary>Refuses a mover any task but the departures that it began.</summary>
+    void RequireOwn(string task, string mover);
 
     TransferReply Get(string transfer);
 

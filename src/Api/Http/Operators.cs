@@ -27,9 +27,8 @@ static class Operators
     /// <summary>Describes a request for the audit log before it runs, so that failures are described too.</summary>
     public static void Announce(HttpRequest http, IPoolRequest request)
     {
-        if (request is ExtendVolumeRequest { HostId: not null })
+        if (IsHostsExtend(http, request))
         {
-            // A host's own extend is not audited, even if that host has no key.
             Audit.Suppress(http.HttpContext);
         }
         Audit.Describe(http.HttpContext, Describe(request), (request as ITaskRequest)?.Request);
@@ -46,14 +45,32 @@ static class Operators
             _ => (VolumeOf(request), null),
         };
         // A drain sends one request per batch. Log only the last.
-        Note(history, http, reply is DrainDeviceReply { MovedBytes: > 0 } ? null : Describe(request, alias), volume);
+        if (reply is not DrainDeviceReply { MovedBytes: > 0 } && !IsHostsExtend(http, request))
+        {
+            Note(history, http, IsStep(request) ? null : Describe(request, alias) ?? Audit.DescriptionOf(http.HttpContext), volume);
+        }
     }
 
+    /// <summary>Makes a user the author of the events that it reports. Only a host may report who did something.</summary>
+    public static EventNotice Attributed(EventNotice notice, HttpContext http) => Access.CallerOf(http) is { MayBeHost: true } ? notice
+        : new([.. notice.Events.Select(one => one with { By = CallerName(http) })]);
+
+    /// <summary>
+    /// A host's extend is not audited. A node that does not authenticate cannot tell hosts from users, and a starting node warms up with
+    /// the empty UUID, which no volume has.
+    /// </summary>
+    static bool IsHostsExtend(HttpRequest http, IPoolRequest request) => request is ExtendVolumeRequest { HostId: not null } extend
+        && (Access.CallerOf(http.HttpContext) is { Role: Role.Member } or { IsAnonymous: true } || extend.Volume == $"{Guid.Empty}");
+
+    /// <summary>A part of a larger operation, or one that a host repeats. It has an audit line, but no event.</summary>
+    static bool IsStep(IPoolRequest request) => request is LiveStep or GuestVolumeRequest or DeviceViewRequest or RefreshVolumeRequest
+        or RememberRequest or FenceHostRequest { Force: false } or TrimRequest { Device: not 0 } or TrimRequest { Extent: not 0 };
+
     /// <param name="alias">The volume's alias, if known.</param>
+    /// <returns>Null where the route's own description says it all.</returns>
     static string? Describe(IPoolRequest request, string? alias = null) => request switch
     {
-        CreateVolumeRequest asked => $"volume create {Name(asked.Alias ?? asked.Volume)}",
-        ExtendVolumeRequest { HostId: null } asked => $"volume extend {Name(asked.Volume)} to {SizeText.Format(asked.SizeBytes)}",
+        ExtendVolumeRequest asked => $"volume extend {Name(asked.Volume)} to {SizeText.Format(asked.SizeBytes)}",
         DeleteVolumeRequest asked => $"volume delete {Name(alias ?? asked.Volume)}",
         VolumeChange.Rename asked => $"volume rename {Name(asked.Volume)} to {Name(asked.Alias)}",
         VolumeChange.CreateSnapshot asked => $"snapshot create {Name(asked.Volume)} {Name(asked.Snapshot)}",
@@ -65,21 +82,8 @@ static class Operators
         ReplicaRequest asked => $"volume copy {Name(asked.Volume)} from {asked.From}",
         ArrivalRequest asked => $"volume move {Name(asked.Volume)} from {asked.From}",
         SpaceRequest { Takeover: { } mode } => $"domain set: takeover {mode}",
-        FenceHostRequest { Force: true } asked => $"host fence {Name(asked.Host)}",
-        ForgetHostRequest asked => $"host forget {Name(asked.Host)}",
-        SpaceRequest => "domain set: rules for space",
         GuardRequest { On: { } on } => $"domain guard {(on ? "on" : "off")}",
-        AddDeviceRequest asked => $"domain add-device {Name(asked.Path)}",
-        ResizeDevicesRequest => "domain resize-device",
         DrainDeviceRequest asked => $"domain drain-device {Name(asked.Device)}{(asked.Cancel ? " --cancel" : "")}",
-        RemoveDeviceRequest asked => $"domain remove-device {Name(asked.Device)}",
-        TrimRequest { Device: 0, Extent: 0 } => "domain trim",
-        GarbageRequest { Collect: true } => "domain garbage: collect",
-        AddGrantRequest asked => $"access add {Name(asked.Name)} as {asked.Role}",
-        RemoveGrantRequest asked => $"access remove {Name(asked.Name)}",
-        CreateLeaseRequest asked => $"lease create {Name(asked.Name)}",
-        DeleteLeaseRequest asked => $"lease delete {Name(asked.Name)}",
-        RebuildLeasesRequest => "lease rebuild-index",
         _ => null,
     };
 

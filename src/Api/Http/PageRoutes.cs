@@ -13,7 +13,7 @@ static class PageRoutes
         var readings = new LiveReadings(new NodeWebSource(node, options.Others), TimeProvider.System);
         _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping).NoteDefects("recording the space history");
         app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
-            LiveStream.SendAsync(http, readings, UserRow(http), () => MayViewAsync(http, options.RemoteAuth)));
+            LiveStream.SendAsync(http, readings, UserRow(http)));
         MapFilesAndSession(app);
     }
 
@@ -25,7 +25,7 @@ static class PageRoutes
         page.MapGet("/", Role.None, (HttpContext http) => PageFiles.SendAsync(http, PageFiles.Start));
         page.MapGet("/page/{file}", Role.None, (HttpContext http, string file) => PageFiles.SendAsync(http, file));
         // The access middleware has already validated the token.
-        page.MapPost("/v1/session", Role.Viewer, (HttpContext http) =>
+        page.MapPost("/v1/session", Role.Viewer, "log in to the web UI", (HttpContext http) =>
         {
             if (Access.TokenOf(http.Request) is { } token)
             {
@@ -33,7 +33,7 @@ static class PageRoutes
             }
             return Results.NoContent();
         });
-        page.MapDelete("/v1/session", Role.None, (HttpContext http) =>
+        page.MapDelete("/v1/session", Role.None, "log out of the web UI", (HttpContext http) =>
         {
             PageCookie.Forget(http);
             return Results.NoContent();
@@ -48,8 +48,4 @@ static class PageRoutes
         var you = new { caller?.Who, Role = caller?.Role.ToString().ToLowerInvariant(), token, Gateway = gateway ? true : (bool?)null };
         return JsonSerializer.Serialize(new object[] { new object[] { "you", "", you } }, WireJson.Options);
     }
-
-    public static async ValueTask<bool> MayViewAsync(HttpContext http, IRemoteAuth? auth) =>
-        auth is null || Access.TokenOf(http.Request) is not { } shown
-        || AccessToken.Parse(shown) is { } token && await auth.FindAsync(token) is { Role: >= Role.Viewer };
 }

@@ -4,10 +4,16 @@ namespace OvirtSpm.Api.Http;
 
 /// <summary>The route of one pool request: the server maps it, and the client derives its call from it.</summary>
 /// <param name="Path">The path relative to <c>/v1</c>.</param>
+/// <param name="What">The template of a <see cref="ChangeDescription"/>.</param>
 /// <param name="Bind">Builds the request on the server. A parameter of the request's type is the body. The client fills each other
 /// parameter, in the path or the query, from the request's property of the same name.</param>
-sealed record PoolRoute(HttpMethod Method, string Path, Role Least, Delegate Bind)
+sealed record PoolRoute(HttpMethod Method, string Path, Role Least, string? What, Delegate Bind)
 {
+    /// <summary>A route that only reads.</summary>
+    public PoolRoute(HttpMethod method, string path, Role least, Delegate bind) : this(method, path, least, null, bind)
+    {
+    }
+
     public Type Request => Bind.Method.ReturnType;
 
     Func<object, object> Arguments { get; init; } = request => request;

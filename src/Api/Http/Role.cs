@@ -12,7 +12,7 @@ enum Role
     /// <summary>May read the status, hosts, volumes, guests and tasks.</summary>
     Viewer,
 
-    /// <summary>The destination pool of a move: may read and remove volumes.</summary>
+    /// <summary>The destination pool of a move: may read and then remove the volume of its grant.</summary>
     Mover,
 
     /// <summary>May manage volumes, guests and transfers, and can therefore access the data of every disk.</summary>

@@ -12,8 +12,20 @@ static class TaskRoutes
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.List())));
         app.MapGet("/v1/tasks/{task}", Role.Viewer, (string task, double? wait, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => node.Tasks.GetAsync(task, Wait(wait))));
-        app.MapDelete("/v1/tasks/{task}", Role.Mover, (string task, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(task))));
+        app.MapDelete("/v1/tasks/{task}", Role.Mover, "task cancel {task}", (string task, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(Cancelled(node, http, node.Tasks.Cancel(task)))));
+    }
+
+    /// <summary>Records who cancelled a task, and what it worked on.</summary>
+    public static TaskReply Cancelled(INodeService node, HttpRequest http, TaskReply task)
+    {
+        var what = $"task cancel {task.Task}: {task.Kind} of '{task.Volume}'";
+        Audit.Describe(http.HttpContext, what);
+        if (task.State is not ("done" or "failed"))
+        {
+            Operators.Note(node.History, http, what);
+        }
+        return task;
     }
 
     public static bool IsAsync(HttpRequest http) => http.Headers["Prefer"].Any(value => value?.Contains("respond-async", StringComparison.OrdinalIgnoreCase) == true);

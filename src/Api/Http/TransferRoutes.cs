@@ -18,35 +18,41 @@ static class TransferRoutes
 
     public static void Map(WebApplication app, INodeService node)
     {
-        app.MapPost("/v1/uploads", Role.Operator, (UploadRequest request, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(
-                node, http,
-                () => ApiServer.Audited(node, http, $"volume import '{request.Volume?.Alias ?? request.Volume?.Volume}'",
-                    node.Transfers.BeginUploadAsync(request)), Created));
-        app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, (string volume, string? request, string? since, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => ApiServer.Audited(
-                node, http, $"volume export '{volume}'", node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
+        app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
+            (UploadRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => ApiServer.Audited(node, http, node.Transfers.BeginUploadAsync(request)), Created));
+        app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, "volume export '{volume}'",
+            (string volume, string? request, string? since, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => ApiServer.Audited(node, http, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
         app.MapGet("/v1/transfers/{transfer}", Role.Mover, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Transfers.Get(transfer))));
-        app.MapPost("/v1/transfers/{transfer}/finish", Role.Mover, (string transfer, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => node.Transfers.FinishAsync(transfer)));
-        app.MapDelete("/v1/transfers/{transfer}", Role.Operator, (string transfer, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.Cancel(transfer))));
+        app.MapPost("/v1/transfers/{transfer}/finish", Role.Mover, "finish transfer {transfer}", (string transfer, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => FinishAsync(node, transfer, http)));
+        app.MapDelete("/v1/transfers/{transfer}", Role.Operator, "task cancel {transfer}", (string transfer, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(TaskRoutes.Cancelled(node, http, node.Tasks.Cancel(transfer)))));
         app.MapGet("/v1/transfers/{transfer}/extents", Role.Operator, (string transfer, HttpRequest http) => ApiServer.AtLeaderAsync(
             node, http, async () => (await node.Transfers.Download(transfer).RunsAsync(http.HttpContext.RequestAborted)).Select(run => new ExtentReply(run.Start, run.Length, run.Zero, run.Same ? true : null))));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["PATCH"], Role.Operator,
+        app.MapMethods("/v1/transfers/{transfer}/content", ["PATCH"], Role.Operator, "write to transfer {transfer}",
             (string transfer, UploadChange change, HttpRequest http) =>
                 ApiServer.AtLeaderAsync(node, http, () => ChangeAsync(node.Transfers, transfer, change, http.HttpContext.RequestAborted)));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, (string transfer, string? ranges, HttpRequest http) =>
+        app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, "write to transfer {transfer}",
+            (string transfer, string? ranges, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () =>
                 ranges is null ? PutAsync(node.Transfers, transfer, http) : PutRangesAsync(node.Transfers, transfer, ranges, http)));
-        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator,
+        app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator, what: null,
             (string transfer, string? ranges, HttpContext http) => ApiServer.AtLeaderAsync(
                 node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http), _ => Results.Empty));
         MoveRoutes.Map(app, node);
     }
 
     static IResult Created(TransferReply reply) => Results.Created($"/v1/transfers/{reply.Transfer}", reply);
+
+    static async Task<VolumeReply> FinishAsync(INodeService node, string transfer, HttpRequest http)
+    {
+        var volume = await node.Transfers.FinishAsync(transfer);
+        Audit.Describe(http.HttpContext, $"finish transfer {transfer} of '{volume.Alias ?? volume.Volume}'");
+        return volume;
+    }
 
     static async Task<TransferReply> ChangeAsync(IDiskTransfers transfers, string transfer, UploadChange change, CancellationToken gone)
     {

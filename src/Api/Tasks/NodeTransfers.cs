@@ -25,6 +25,9 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     readonly ConcurrentDictionary<string, Download> downloads = [];
     readonly ConcurrentDictionary<string, Departure> departures = [];
 
+    /// <summary>The mover that began each departure, for as long as its task is listed; null for another role.</summary>
+    readonly ConcurrentDictionary<string, string?> movers = [];
+
     public async Task<TransferReply> BeginUploadAsync(UploadRequest request)
     {
         if (request.SizeBytes is <= 0 or > DomainLimits.LargestDiskBytes || request.Volume is null)
@@ -47,7 +50,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
     }
 
-    public async Task<DepartureReply> BeginDepartureAsync(DepartureRequest request)
+    public async Task<DepartureReply> BeginDepartureAsync(DepartureRequest request, string? mover = null)
     {
         if (string.IsNullOrWhiteSpace(request.Volume) || request.Request is null)
         {
@@ -63,15 +66,35 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         {
             return new DepartureReply(request.From, Transfer: null, ExtentBytes: 0, Volumes: []);
         }
+        if (mover is not null)
+        {
+            request = await pool.AuthorizeAsync(mover, request);
+            RequireOwn(id, mover);
+        }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
-        await BeginAsync(
-            departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) => pool.LeaveVolumeAsync(request, id, mine, stop));
+        await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) =>
+        {
+            movers[id] = mover;
+            return pool.LeaveVolumeAsync(request, id, mine, stop);
+        });
+        foreach (var forgotten in movers.Keys.Where(other => tasks.Find(other) is null))
+        {
+            movers.TryRemove(forgotten, out _);
+        }
         // If this request joined a departure with the same id, that one may not be open yet.
         var open = Departure(id);
         await Task.WhenAny(open.Opened, tasks.EndOf(id));
         var chain = open.Chain ?? throw Gone(id);
         return new DepartureReply(
             request.From, id, chain.ExtentBytes, [.. chain.Volumes.Select(DepartingChain.Describe)], open.Stays, chain.Template);
+    }
+
+    public void RequireOwn(string task, string mover)
+    {
+        if (tasks.Find(task) is { } known && (known.Kind != "departure" || movers.GetValueOrDefault(task) != mover))
+        {
+            throw new Refusal(RefusalCode.Denied, $"'{mover}' has the role mover, and did not begin the task {task}. Use another token.");
+        }
     }
 
     public TransferReply Get(string transfer)
@@ -107,7 +130,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         else if (departures.TryGetValue(transfer, out var departure))
         {
-            departure.Finish();
+            await departure.FinishAsync();
         }
         // A transfer that has already finished returns its stored outcome.
         return await tasks.EndOfAsync<VolumeReply>(tasks.Find(transfer) ?? throw Gone(transfer));

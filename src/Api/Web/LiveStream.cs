@@ -11,14 +11,11 @@ static class LiveStream
     /// <summary>A delay that batches updates, because several polls often complete together.</summary>
     static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>
-    /// The keepalive interval. It lets both ends detect a dead connection, and bounds the time until the token is checked again.
-    /// </summary>
+    /// <summary>The keepalive interval. It lets both ends detect a dead connection.</summary>
     static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(10);
 
     /// <param name="first">The initial row, which is specific to this viewer.</param>
-    /// <param name="mayView">Rechecks the authorization before each update, because a stream can last for days.</param>
-    public static async Task SendAsync(HttpContext context, LiveReadings readings, string first, Func<ValueTask<bool>> mayView)
+    public static async Task SendAsync(HttpContext context, LiveReadings readings, string first)
     {
         // On shutdown, the server waits for open requests. Close the stream so that it does not delay that.
         var closing = context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
@@ -34,10 +31,6 @@ static class LiveStream
             for (var seen = 0L; !ended.IsCancellationRequested;)
             {
                 await Task.WhenAny(readings.Rows.NewsSince(seen), Task.Delay(KeepAliveInterval, ended.Token));
-                if (!await mayView())
-                {
-                    return;
-                }
                 await Task.Delay(BatchDelay, ended.Token);
                 (seen, var news) = readings.Rows.Since(seen);
                 await WriteAsync(body, news, ended.Token);

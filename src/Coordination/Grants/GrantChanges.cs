@@ -3,10 +3,15 @@ namespace OvirtSpm.Coordination.Grants;
 /// <summary>Adds and revokes grants on the SPM, one change at a time.</summary>
 sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvider wallClock)
 {
+    /// <summary>Far longer than a host's cache accepts a revoked token.</summary>
+    static readonly TimeSpan RevocationDelay = TimeSpan.FromMinutes(1);
+
+    readonly Dictionary<string, DateTimeOffset> revokedAt = [];
     readonly AccessStore store = new(controlArea);
     readonly SemaphoreSlim one = new(1);
 
-    public Task<GrantReply> AddAsync(AddGrantRequest asked) => SerializedAsync(async () =>
+    /// <param name="volume">The UUID of the request's volume; empty if it names none.</param>
+    public Task<GrantReply> AddAsync(AddGrantRequest asked, Guid volume = default) => SerializedAsync(async () =>
     {
         if (asked is not { Name: not null, SecretHash: not null })
         {
@@ -44,6 +49,10 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
         }
         var made = new GrantRecord(
             controlArea.Superblock.Pool, free, 0, role, asked.Name, asked.SecretHash, now, asked.Ends, Short(asked.By ?? ""));
+        if (role == GrantRole.Mover)
+        {
+            made = made with { Volume = volume, Ends = EndOfMover(made, grants.Select(grant => grant.Copies.Newest)) };
+        }
         if (made.Problem() is { } problem)
         {
             throw Refusal.Invalid($"access for '{asked.Name}' cannot be stored: {problem}.");
@@ -55,17 +64,51 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
     public Task<GrantReply> RemoveAsync(RemoveGrantRequest asked) => SerializedAsync(async () =>
     {
         var (now, name) = (wallClock.GetUtcNow(), asked.Name.Trim());
-        foreach (var (copies, _) in await store.ReadGrantsAsync())
+        var grants = await store.ReadGrantsAsync();
+        foreach (var (copies, _) in grants)
         {
             if (copies.Newest is { } there && !there.IsExpiredOrRevoked(now) && there.Name == name
                 && (asked.Role is null || GrantList.RoleOf(asked.Role) == there.Role))
             {
-                await store.WriteAsync(fence, there.Number, copies, sequence => there with { Sequence = sequence, Role = null });
+                // The movers come first, so that a repeated request finds the grant if this one is interrupted.
+                foreach (var (mover, _) in grants)
+                {
+                    if (mover.Newest is { Role: GrantRole.Mover } given && given != there && IsCreator(name, given))
+                    {
+                        await RevokeAsync(mover);
+                    }
+                }
+                await RevokeAsync(copies);
+                if (there.Role is GrantRole.Operator or GrantRole.Admin)
+                {
+                    revokedAt[name] = now;
+                }
                 return GrantList.Describe(there, null);
             }
         }
         throw Refusal.NotFound(
             $"no user named '{asked.Name}' has access{(asked.Role is null ? "" : $" as {asked.Role}")}. 'spm access list' shows who does.");
+    });
+
+    /// <summary>Binds a mover's grant to a volume, unless it already has one.</summary>
+    /// <returns>The grant's volume.</returns>
+    public Task<Guid> BindAsync(string mover, Guid volume) => SerializedAsync(async () =>
+    {
+        var now = wallClock.GetUtcNow();
+        foreach (var (copies, _) in await store.ReadGrantsAsync())
+        {
+            if (copies.Newest is not { Role: GrantRole.Mover } there || there.IsExpiredOrRevoked(now) || there.Name != mover)
+            {
+                continue;
+            }
+            if (there.Volume != Guid.Empty)
+            {
+                return there.Volume;
+            }
+            await store.WriteAsync(fence, there.Number, copies, sequence => there with { Sequence = sequence, Volume = volume });
+            return volume;
+        }
+        throw new Refusal(RefusalCode.Denied, $"'{mover}' has no access to the volumes of this domain. Repeat the move.");
     });
 
     /// <param name="replaces">The pin of the CA to replace; null if there is none yet.</param>
@@ -79,6 +122,28 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
         await store.WriteAsync(fence, before, certificate);
         return true;
     });
+
+    /// <summary>A mover's access ends no later than its creator's.</summary>
+    DateTimeOffset? EndOfMover(GrantRecord mover, IEnumerable<GrantRecord?> grants)
+    {
+        var namesakes = grants.OfType<GrantRecord>().Where(grant => grant.Role is not null && IsCreator(grant.Name, mover));
+        if (namesakes.FirstOrDefault(grant => !grant.IsExpiredOrRevoked(mover.Made)) is { } creator)
+        {
+            return new[] { creator.Ends, mover.Ends }.Min();
+        }
+        if (revokedAt.Any(revoked => IsCreator(revoked.Key, mover) && mover.Made - revoked.Value < RevocationDelay))
+        {
+            throw new Refusal(RefusalCode.Denied, $"the access of {mover.By} was revoked.");
+        }
+        return mover.Ends;
+    }
+
+    /// <remarks>The creator is stored as <c>'NAME'</c>, followed by the hosts that forwarded the request.</remarks>
+    static bool IsCreator(string name, GrantRecord grant) =>
+        grant.By == $"'{name}'" || grant.By.StartsWith(Short($"'{name}',"), StringComparison.Ordinal);
+
+    Task RevokeAsync(RecordCopies<GrantRecord> copies) =>
+        store.WriteAsync(fence, copies.Newest!.Number, copies, sequence => copies.Newest with { Sequence = sequence, Role = null });
 
     async Task<string?> PinAsync() => GrantList.PinOf((await store.ReadAuthorityAsync()).Newest);
 

@@ -12,7 +12,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///  48 u16 number   50 u8 role (0 revoked)   51 u8 name bytes   52 u8 creator bytes   53..55 zero
 ///  56 i64 creation, Unix time   64 i64 expiry, Unix time, 0 never
 ///  72 32B SHA-256 of the secret
-/// 104 64B name                 168 64B creator                 232.. ignored, so that the record can grow
+/// 104 64B name                 168 64B creator
+/// 232 16B a mover's volume     248.. ignored, so that the record can grow
 /// </code>
 /// </remarks>
 /// <param name="Number">The grant's number, 1 to <see cref="Most"/>.</param>
@@ -31,6 +32,10 @@ public sealed record GrantRecord(
     private const int SecretBytes = 32;
     private const int NameOffset = 104;
     private const int ByOffset = 168;
+    private const int VolumeOffset = 232;
+
+    /// <summary>The one volume that a mover may fetch; empty until it is chosen.</summary>
+    public Guid Volume { get; init; }
 
     /// <summary>Whether the grant is revoked or expired, so that its number can be reused.</summary>
     public bool IsExpiredOrRevoked(DateTimeOffset now) => Role is null || Ends <= now;
@@ -64,6 +69,7 @@ public sealed record GrantRecord(
         BinaryPrimitives.WriteInt64LittleEndian(sector[56..], Made.ToUnixTimeSeconds());
         BinaryPrimitives.WriteInt64LittleEndian(sector[64..], Ends?.ToUnixTimeSeconds() ?? 0);
         Convert.FromHexString(Secret).CopyTo(sector[SecretOffset..]);
+        Volume.TryWriteBytes(sector[VolumeOffset..], bigEndian: true, out _);
         SectorSeal.Close(sector);
     }
 
@@ -95,7 +101,10 @@ public sealed record GrantRecord(
 
         record = new GrantRecord(
             pool, number, BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]), role == 0 ? null : role, name, Convert.ToHexString(sector.Slice(SecretOffset, SecretBytes)),
-            DateTimeOffset.FromUnixTimeSeconds(made), ends == 0 ? null : DateTimeOffset.FromUnixTimeSeconds(ends), by);
+            DateTimeOffset.FromUnixTimeSeconds(made), ends == 0 ? null : DateTimeOffset.FromUnixTimeSeconds(ends), by)
+        {
+            Volume = new Guid(sector.Slice(VolumeOffset, 16), bigEndian: true),
+        };
         return RecordError.None;
     }
 
@@ -117,6 +126,6 @@ public enum GrantRole : byte
     /// <summary>May do everything.</summary>
     Admin = 4,
 
-    /// <summary>Fetches volumes, as another pool does during a move.</summary>
+    /// <summary>Fetches one volume, as another pool does during a move.</summary>
     Mover = 5,
 }

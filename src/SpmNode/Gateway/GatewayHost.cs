@@ -55,7 +55,7 @@ static class GatewayHost
                 connections.Use(new ConnectionLimit(ConnectionLimit.OfThisProcess(), audit).Guard).Use(access.Remember);
                 TlsListener.Open(connections, members: null, tokens, new Passthrough(nodes).Divert);
             });
-            kestrel.Limits.MaxRequestBodySize = ApiServer.LargestRequestBytes;
+            kestrel.Limits.MaxRequestBodySize = BodyLimit.JsonBytes;
         });
         // Shut down quickly: other hosts keep their connections open indefinitely, and retry an interrupted request.
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>, ConnectionBuffers>();

@@ -12,8 +12,6 @@ static class GatewayRoutes
     /// <summary>The routes that <c>/v1/pool</c> queries in every domain.</summary>
     public static readonly string[] Merged = ["status", "domain", "disks", "volumes", "hosts", "guests", "events"];
 
-    static readonly TimeSpan TokenCheckEvery = TimeSpan.FromSeconds(2);
-
     public static void Map(WebApplication app, NodeLinks nodes, HomeAccess access)
     {
         Task<Answer<HostDomain, string>[]> AskAllAsync(HttpContext http, string target) => DomainQuery.AskAsync(
@@ -41,20 +39,6 @@ static class GatewayRoutes
             app.MapGet($"{domain}/metrics", Role.Metrics, nodes.RelayAsync);
         }
         app.MapMethods("/v1/{**route}", ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"], Role.Viewer,
-            (HttpContext http) => RelayAsync(http, nodes, access));
-    }
-
-    /// <summary>Rechecks the token during a GET, so that revoking it terminates the web UI's endless event stream.</summary>
-    static async Task RelayAsync(HttpContext http, NodeLinks nodes, HomeAccess access)
-    {
-        var relaying = nodes.RelayAsync(http);
-        while (HttpMethods.IsGet(http.Request.Method) && await Task.WhenAny(relaying, Task.Delay(TokenCheckEvery)) != relaying)
-        {
-            if (!await PageRoutes.MayViewAsync(http, access))
-            {
-                http.Abort();
-            }
-        }
-        await relaying;
+            "relay {route}", nodes.RelayAsync);
     }
 }

@@ -24,6 +24,8 @@ sealed class HookedPool(IWorkingPool pool, PoolHooks hooks, IStoragePool reader)
 
     public bool Has(DepartureRequest request) => pool.Has(request);
 
+    public Task<DepartureRequest> AuthorizeAsync(string mover, DepartureRequest request) => pool.AuthorizeAsync(mover, request);
+
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
         request.Stays ? pool.LeaveVolumeAsync(request, id, departure, stop) :
         hooks.MoveAsync(

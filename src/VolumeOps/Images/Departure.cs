@@ -1,3 +1,6 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Formats.Foreign;
+
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>
@@ -6,6 +9,8 @@ namespace OvirtSpm.VolumeOps.Images;
 sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
 {
     readonly DiskSession<ILeavingChain> session = new("a move to another domain", idleLimit, clock);
+    readonly ConcurrentDictionary<Guid, Coverage> served = [];
+    volatile bool isServed;
 
     /// <inheritdoc cref="DepartureRequest.Stays"/>
     public bool Stays { get; init; }
@@ -26,7 +31,16 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     }
 
     /// <summary>Confirms that the target has a complete copy. Idempotent, so that the target can retry after a lost reply.</summary>
-    public void Finish() => session.Finish();
+    /// <exception cref="Refusal">The target has not read all of the data, so it cannot have a copy.</exception>
+    public async Task FinishAsync()
+    {
+        if (!Stays && !isServed)
+        {
+            await session.UseAsync(RequireServedAsync);
+            isServed = true;
+        }
+        session.Finish();
+    }
 
     /// <summary>
     /// Resets the idle timer. The target needs this while it verifies its copy, because it sends no reads during that time.
@@ -37,5 +51,36 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     public MovedVolume Volume(Guid volume) => Chain?.Volumes.FirstOrDefault(one => one.Uuid == volume)
         ?? throw Refusal.NotFound($"volume {volume} is not part of this move.");
 
-    public Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into) => session.UseAsync(leaving => leaving.ReadAsync(volume, offsetBytes, into));
+    public Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into) => session.UseAsync(async leaving =>
+    {
+        await leaving.ReadAsync(volume, offsetBytes, into);
+        var coverage = ServedOf(Volume(volume));
+        lock (coverage)
+        {
+            coverage.Add(offsetBytes, into.Length);
+        }
+    });
+
+    Coverage ServedOf(MovedVolume volume) => served.GetOrAdd(volume.Uuid, _ => new Coverage(volume.AllocatedBytes));
+
+    /// <summary>Compares what was read with what a target copies: it skips holes and free clusters.</summary>
+    async Task RequireServedAsync(ILeavingChain leaving)
+    {
+        foreach (var volume in leaving.Volumes)
+        {
+            var isRaw = volume.Slot.Format == VolumeFormat.Raw;
+            var bytes = isRaw ? Math.Min(volume.AllocatedBytes, volume.Slot.CapacityBytes) : volume.AllocatedBytes;
+            var runs = await new LeavingVolume(leaving, volume, CancellationToken.None).RunsAsync(bytes);
+            var coverage = ServedOf(volume);
+            long MissingOf(DiskRun run) => run.Length - coverage.Within(run.Start, run.Length).Sum(part => part.LengthBytes);
+            lock (coverage)
+            {
+                if (runs.Where(run => !run.Zero).Sum(MissingOf) is > 0 and var missing)
+                {
+                    throw Refusal.Conflict($"the move cannot be finished: {missing} bytes of volume {volume.Name} have not been read. "
+                        + "Read them, or cancel the move. The volume stays where it is.");
+                }
+            }
+        }
+    }
 }

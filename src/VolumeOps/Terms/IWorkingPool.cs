@@ -17,6 +17,11 @@ interface IWorkingPool : IStoragePool
     /// <exception cref="Refusal">The request names another domain, or the fence is closed.</exception>
     bool Has(DepartureRequest request);
 
+    /// <summary>Checks that a mover's grant covers the volume.</summary>
+    /// <returns>The request with the volume's UUID, because a name could pass to another volume.</returns>
+    Task<DepartureRequest> AuthorizeAsync(string mover, DepartureRequest request) =>
+        throw new Refusal(RefusalCode.Denied, $"'{mover}' has no access to the volumes of this domain.");
+
     /// <summary>Serves a volume to another domain until the copy is confirmed, and then removes it, unless the request keeps it.</summary>
     /// <returns>The volume as it was before the removal.</returns>
     Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop);

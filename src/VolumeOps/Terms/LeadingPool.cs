@@ -79,6 +79,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public bool Has(DepartureRequest request) => UnlessInterim(Source(null)).Has(request);
 
+    public Task<DepartureRequest> AuthorizeAsync(string mover, DepartureRequest request) =>
+        MoverGrants.AuthorizeAsync(grants, parts.Work, mover, request);
+
     public Task<VolumeReply> LeaveVolumeAsync(DepartureRequest request, string id, Departure departure, CancellationToken stop) =>
         InTermAsync(() => UnlessInterim(Requests).AskAsync(id, OperationKind.Remove, async known =>
         {
@@ -143,7 +146,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
             .On((CreateLeaseRequest asked) => Leases.CreateAsync(asked.Name, asked.Request))
             .On((DeleteLeaseRequest asked) => Leases.DeleteAsync(asked.Name))
             .On((RebuildLeasesRequest _) => Leases.RebuildAsync())
-            .On((AddGrantRequest asked) => grants.AddAsync(asked))
+            .On((AddGrantRequest asked) => MoverGrants.AddAsync(grants, work, asked))
             .On((RemoveGrantRequest asked) => grants.RemoveAsync(asked));
         parts = new(images, export, new ImageDrift(work, imager), live, new(journal, fence, [.. rules, .. images.Rules], clock, log),
             handlers, work, admission);

@@ -28,7 +28,11 @@ sealed class ScriptedDisks : IDiskTransfers
 
     public Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null) => Task.FromResult(Get("out"));
 
-    public Task<DepartureReply> BeginDepartureAsync(DepartureRequest request) => Task.FromResult(new DepartureReply(request.From, null, 0, []));
+    public Task<DepartureReply> BeginDepartureAsync(DepartureRequest request, string? mover = null) =>
+        Task.FromResult(new DepartureReply(request.From, null, 0, []));
+
+    /// <summary>No task is a mover's.</summary>
+    public void RequireOwn(string task, string mover) => throw new Refusal(RefusalCode.Denied, $"'{mover}' did not begin {task}.");
 
     public Departure Departure(string transfer) => throw Refusal.NotFound("no such departure");
 

@@ -1,4 +1,5 @@
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
@@ -28,7 +29,7 @@ sealed class ServedPool : IAsyncDisposable
 
     public RequestIds Ids { get; } = new(7, Guid.NewGuid());
 
-    public static async Task<ServedPool> StartAsync(TestTerm term, TimeProvider? clock = null)
+    public static async Task<ServedPool> StartAsync(TestTerm term, TimeProvider? clock = null, ApiServerOptions? options = null)
     {
         var identity = new HostIdentity(1, "spm", "/1", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "", "test");
         var member = new Membership(term.Domain, identity, new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero), TimeProvider.System, new TestChoice());
@@ -36,7 +37,7 @@ sealed class ServedPool : IAsyncDisposable
         var tasks = new NodeTasks(() => pool, new RequestIds(1, Guid.NewGuid()), clock ?? TimeProvider.System);
         var transfers = new NodeTransfers(tasks, () => pool, clock ?? TimeProvider.System);
         var node = new ScriptedNode { Domain = $"{term.Domain.Uuid}", Tasks = tasks, Transfers = transfers, Known = [] };
-        var served = await ServedNode.StartAsync(node);
+        var served = await ServedNode.StartAsync(node, options);
         node.LeaderUrl = served.Url;
         return new ServedPool(term, pool, served, tasks, transfers);
     }

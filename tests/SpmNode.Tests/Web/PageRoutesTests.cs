@@ -77,7 +77,7 @@ public sealed class PageRoutesTests
         await people.Grants.RemoveAsync(new("Ann"));
         clock.Pass(TimeSpan.FromSeconds(6));
         people.Node.Margin = 7;
-        await reader.ReadToEndAsync().WaitAsync(2 * Soon);
+        await Assert.ThrowsAnyAsync<IOException>(() => reader.ReadToEndAsync().WaitAsync(Hang.Limit));
         using var again = new HttpRequestMessage(HttpMethod.Get, "/v1/volumes") { Headers = { { "Cookie", cookie.Split(';')[0] } } };
         using var refused = await http.SendAsync(again);
         Assert.Equal(HttpStatusCode.Unauthorized, refused.StatusCode);

@@ -42,7 +42,12 @@ function draw() {
   find('logout').hidden = !pool.you.token;
   if (pool.you.gateway) followDomains();
   for (const [part, kinds] of parts) {
-    if (kinds.some((kind) => changed.has(kind))) part();
+    try {
+      if (kinds.some((kind) => changed.has(kind))) part();
+    } catch (failed) {
+      // A record that one part cannot draw must not hide the others.
+      reportError(failed);
+    }
   }
   changed.clear();
 }

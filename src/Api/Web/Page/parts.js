@@ -108,7 +108,8 @@ export function drawTasks() {
     state.children[1].hidden = !runs;
     bar(state.children[1].firstChild, task.progress);
     say(state.children[2], task.error ?? '');
-    list(acts, may('mover') && task.canCancel && task.state === 'running' ? ['Cancel'] : [], (word) => word, () => make('button'), (button, word) => {
+    const mayCancel = may('operator') && task.canCancel && task.state === 'running';
+    list(acts, mayCancel ? ['Cancel'] : [], (word) => word, () => make('button'), (button, word) => {
       say(button, word);
       button.setAttribute('aria-label', `Cancel: ${task.kind} ${volumeName(task.volume)}`);
       button.onclick = () => askCancel(task);

@@ -30,7 +30,7 @@ export function take(rows, before) {
   return kinds;
 }
 
-export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? uuid.slice(0, 8);
+export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? uuid?.slice(0, 8) ?? '';
 
 export const leader = () => [...pool.hosts.values()].find((host) => host.role === 'spm' && host.state === 'live' && !host.silence);
 

@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Settings;
+namespace OvirtSpm.Contracts;
 
 /// <summary>Suggests the known word that is closest to a mistyped one.</summary>
 static class NearWord
@@ -7,8 +7,8 @@ static class NearWord
     const int MaxDistance = 2;
 
     /// <returns>Null if no word is close enough, or if the distance is at least the length of the typed word.</returns>
-    public static string? Find(string typed, IEnumerable<string> known) =>
-        known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= MaxDistance
+    public static string? Find(string typed, IEnumerable<string> known, int maxDistance = MaxDistance) =>
+        known.MinBy(word => Distance(typed, word)) is { } near && Distance(typed, near) is var mistakes && mistakes <= maxDistance
             && mistakes < typed.Length ? near : null;
 
     /// <summary>The edit distance: the number of substitutions, insertions, deletions and adjacent transpositions.</summary>
