@@ -37,9 +37,7 @@ sealed class RequestMemory(IRequestLog log)
         {
             return isStrict ? throw RequestDeduplicator.Malformed() : act();
         }
-        // The caller of an interrupted request needs to learn that first, even if its names resolve differently by now.
-        var wasInterrupted = log.Find(id) is { IsOpen: true } or { Answer.Outcome: OperationOutcome.Undone };
-        if (!wasInterrupted || Deduplicator.IsRunning(id))
+        if (IsCompared(id, request, target))
         {
             Bind(id, VolumeLevel, digests);
         }
@@ -94,6 +92,18 @@ sealed class RequestMemory(IRequestLog log)
 
     /// <summary>A guest's task for a request has this operation number, so the SPM can record it without knowing the request id.</summary>
     static RequestId OperationKey(string text) => RequestId.OfOperation(RequestId.OperationOf(RequestId.UuidOf(text)));
+
+    bool IsCompared(RequestId id, IPoolRequest request, Guid target)
+    {
+        var known = log.Find(id);
+        // A node of version 1.1.0 asks for the outcome of a deletion by repeating it for a random UUID.
+        if (known.Answer is not null && target == Guid.Empty && request is DeleteVolumeRequest asked && Guid.TryParse(asked.Volume, out _))
+        {
+            return false;
+        }
+        // The caller of an interrupted request needs to learn that first, even if its names resolve differently by now.
+        return known is not ({ IsOpen: true } or { Answer.Outcome: OperationOutcome.Undone }) || Deduplicator.IsRunning(id);
+    }
 
     Guid? FindDone(RequestId id, string text)
     {

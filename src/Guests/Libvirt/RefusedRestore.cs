@@ -13,7 +13,7 @@ static class RefusedRestore
     {
         var root = new XElement(saved.Root);
         root.Elements("metadata").Remove();
-        root.Add(new XElement("metadata", new XElement(Name, reason)));
+        root.Add(new XElement("metadata", new XElement(Name, PlainText.Xml(reason))));
         return root.ToString(SaveOptions.DisableFormatting);
     }
 

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Imports;
 
@@ -89,6 +90,7 @@ static class TemplateVerbs
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
                 parsed.GetValue(devices));
             using var image = new StagedImage(parsed, typed, asked.Format, bytes, parsed.GetValue(json));
+            await RefuseNameOfDiskAsync(parsed, asked);
             // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
                 && parsed.GetValue(StagedImage.ChecksumOption) is null;
@@ -117,14 +119,21 @@ static class TemplateVerbs
         {
             await SourceFile.CheckAsync(address.LocalPath, isRaw: asked.Format == "raw", stop);
         }
-        var created = await pool.AskAsync(asked);
-        VolumeOutput.PrintOne(created, parsed.GetValue(json));
-        var namesakes = await Task.WhenAll((created.Namesakes ?? []).Select(other => pool.AskAsync(new GetVolumeRequest(other))));
-        // Templates may share an alias, which then refers to the newest one.
-        if (Array.Exists(namesakes, other => other.Role != "template"))
+        VolumeOutput.PrintOne(await pool.AskAsync(asked), parsed.GetValue(json));
+    }
+
+    /// <summary>Templates may share an alias: on local storage, it then refers to the newest one.</summary>
+    static async Task RefuseNameOfDiskAsync(ParseResult parsed, AddTemplateRequest asked)
+    {
+        if (asked.Alias is not { } name)
         {
-            VolumeOutput.WarnOfNamesakes(created);
+            return;
         }
+        var (place, node) = CommonOptions.Target(parsed, lun, url);
+        await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
+        var elsewhere = (await DiskCatalog.OtherDomainsAsync(node)).SelectMany(other => other.Volumes);
+        var volumes = elsewhere.Concat(await pool.AskAsync(new ListVolumesRequest()));
+        DiskCatalog.RefuseTakenName(name, asked.Template, volumes.Where(volume => volume.Role != "template"));
     }
 
     static IStoragePool Open((string? Lun, string? Url) target) => target.Lun is null ? TokenClient.OfUser(target.Url!)

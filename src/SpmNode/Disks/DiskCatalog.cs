@@ -38,25 +38,33 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
         return name;
     }
 
-    /// <summary>A name addresses a disk in all domains of a host. A domain that does not answer the caller is skipped.</summary>
-    /// <param name="url">The address of the disk's own domain, which is not searched; null without a node.</param>
+    /// <summary>A name addresses a disk in all domains of a host, so it must be free in the others, too.</summary>
+    /// <inheritdoc cref="OtherDomainsAsync"/>
     public static async Task RefuseNameOnHostAsync(string name, string volume, string? url)
+    {
+        foreach (var (domain, volumes) in await OtherDomainsAsync(url))
+        {
+            RefuseTakenName(name, volume, volumes, $" in domain '{domain}'");
+        }
+    }
+
+    /// <summary>Lists the volumes of the host's other domains. A domain that does not answer the caller is skipped.</summary>
+    /// <param name="url">The address of the disk's own domain; null without a node.</param>
+    public static async Task<IEnumerable<(string Domain, IReadOnlyList<VolumeReply> Volumes)>> OtherDomainsAsync(string? url)
     {
         if (url is null || DomainRoute.Current is not { } route || route.NameAt(url) is null)
         {
-            return;
+            return [];
         }
-        var others = route.All.Where(domain => domain.Url != url);
-        foreach (var answer in await DomainQuery.AskAsync(others, node => node.AskAsync(new ListVolumesRequest())))
-        {
-            RefuseTakenName(name, volume, answer.Value ?? [], $" in domain '{answer.Domain.Name}'");
-        }
+        var answers = await DomainQuery.AskAsync(route.All.Where(one => one.Url != url), node => node.AskAsync(new ListVolumesRequest()));
+        return answers.Select(answer => (answer.Domain.Name, answer.Value ?? []));
     }
 
     /// <param name="volume">The volume that is to get the name.</param>
     public static void RefuseTakenName(string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "")
     {
-        if (volumes.Any(other => other.Alias == name && other.Volume != volume && other.State is not ("initializing" or "arriving")))
+        if (volumes.Any(other => other is { State: not ("initializing" or "arriving") } && other.Alias == name
+            && !other.Volume.Equals(volume, StringComparison.OrdinalIgnoreCase)))
         {
             throw Refusal.Conflict($"a disk named '{name}' already exists{where}. Choose another name.").Because(UniqueNames.InUse);
         }

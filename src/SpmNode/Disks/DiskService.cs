@@ -121,10 +121,7 @@ sealed class DiskService(INodeService node, string self) : IDiskService
         try
         {
             var result = (await new DiskRunner(own, progress, stop).RunAsync(request)).Result;
-            if (result is not null)
-            {
-                await new RepeatedRequests(own).FinishAsync(request, result);
-            }
+            await new RepeatedRequests(own).FinishAsync(request, result);
             return result ?? new object();
         }
         catch (WorkCancelledException step)

@@ -17,19 +17,20 @@ sealed class RepeatedRequests(IStoragePool pool)
         return request switch
         {
             DeleteDiskRequest => task with { Result = null, Deleted = new DeleteVolumeReply(volume, 0, 0) },
-            CreateDiskRequest or CloneDiskRequest when known.Result is null =>
-                throw Refusal.NotFound($"volume {volume} was created by this request and has since been deleted, merged or moved."),
-            DeleteSnapshotRequest or CompactDiskRequest when known.Result is null => task with { Result = await TopAsync(request.Disk) },
-            _ => task,
+            _ when known.Result is not null => task,
+            DeleteSnapshotRequest or CompactDiskRequest => task with { Result = await TopAsync(request.Disk) },
+            MoveDiskRequest or DrainDomainRequest or DrainLunRequest => task,
+            _ => throw Refusal.NotFound($"this request has already run. Its result, volume {volume}, has since been deleted."),
         };
     }
 
     /// <summary>Records the end of a request with several steps, whose own ids the SPM cannot connect with it.</summary>
-    public async Task FinishAsync(DiskRequest request, VolumeReply result)
+    /// <param name="result">Null for a drain.</param>
+    public async Task FinishAsync(DiskRequest request, VolumeReply? result)
     {
         try
         {
-            await RememberAsync(request, Guid.Parse(result.Volume));
+            await RememberAsync(request, Guid.TryParse(result?.Volume, out var volume) ? volume : Guid.Empty);
         }
         catch (Refusal failed)
         {

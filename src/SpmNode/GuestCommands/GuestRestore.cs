@@ -7,6 +7,7 @@ using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -174,9 +175,9 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
     VolumeReply? Staged(ArchivedDisk disk, IEnumerable<VolumeReply> volumes) =>
         volumes.FirstOrDefault(volume => volume.State == "ready" && volume.Alias == StagedAliasOf(disk));
 
-    /// <summary>The original's alias if it is free, and otherwise one that is derived from the guest's name.</summary>
+    /// <summary>The original's alias if it is valid and free, and otherwise one that is derived from the guest's name.</summary>
     string AliasOf(ArchivedDisk disk) => Enumerable.Range(1, int.MaxValue)
         .Select(count => $"{string.Concat(name.Replace('@', '_').EnumerateRunes().Take(40))}-{disk.Target}{(count > 1 ? $"-{count}" : "")}")
         .Prepend(copyName is null ? GuestArchives.BackupOf(disk, catalog)?.Manifest.Alias : null).OfType<string>()
-        .First(alias => Volumes.All(volume => volume.Alias != alias));
+        .First(alias => TextRules.IsPrintable(alias) && Volumes.All(volume => volume.Alias != alias));
 }

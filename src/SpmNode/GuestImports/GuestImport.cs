@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.SpmNode.Disks;
 
 namespace OvirtSpm.SpmNode.GuestImports;
 
@@ -177,6 +178,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         await node.ImportAsync(new ImportDisksRequest(uuid, "wait", new Dictionary<string, string>()));
         var (all, domain, stored) =
             (await node.AskAsync(new ListVolumesRequest()), await ReadAsync(), await Virsh.DefinitionAsync(guest.Uuid));
+        var onHost = (await DiskCatalog.OtherDomainsAsync(node.Address)).SelectMany(other => other.Volumes).Concat(all).ToList();
         List<ImportedDisk> imported = [];
         foreach (var copy in all.Where(volume => volume.Alias?.EndsWith(suffix, StringComparison.Ordinal) == true))
         {
@@ -191,8 +193,8 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             var kind = !IsCopy(used.Layers[0]) ? "wait" : domain.IsRunning ? "pivot" : "define";
             var step = new ImportDisksRequest(uuid, kind, new Dictionary<string, string> { [target] = copy.Volume });
             await node.ImportAsync(step);
-            var alias = Enumerable.Range(1, all.Count + 1).Select(number => AliasOf(target) + (number > 1 ? $"-{number}" : ""))
-                .First(name => all.All(other => other.Alias != name));
+            var alias = Enumerable.Range(1, onHost.Count + 1).Select(number => AliasOf(target) + (number > 1 ? $"-{number}" : ""))
+                .First(name => onHost.All(other => other.Alias != name));
             await node.AskAsync(new VolumeChange.Rename(alias) { Volume = copy.Volume });
             // Repeat the step, because the path in the definition depends on the alias.
             await node.ImportAsync(step);

@@ -126,6 +126,7 @@ public sealed class AdmissionTests : IAsyncLifetime
         await HandOverAsync();
 
         Assert.Equal(deleted.Volume, (await pool.AskAsync(deletion)).Volume);
+        Assert.Equal(deleted.Volume, (await pool.AskAsync(deletion with { Volume = $"{Guid.NewGuid()}" })).Volume);
         Assert.Equal(RefusalCode.NotFound, (await RefusalOfAsync(pool.AskAsync(new DeleteVolumeRequest("db01"))))?.Code);
         Assert.Equal(Payroll, (await pool.AskAsync(new VolumeChange.Rename("wages") { Volume = "db01c" })).Volume);
         await pool.AskAsync(new SpaceRequest(RefusesShortPrefixes: true));

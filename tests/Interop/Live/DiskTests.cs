@@ -85,18 +85,22 @@ public sealed class DiskTests
         [
             "disk create first 8Mi --format raw", "disk resize first +4M", "disk protect first", "snapshot create first s1",
             "disk rename first second", """volume set second --description {"DiskAlias":"db"}""", "snapshot create db@s2",
-            "snapshot delete db@s2", $"backup create db --to {backups}", "volume create above --parent db",
+            "snapshot delete db@s2", $"backup create db --to {backups}", "volume create above --parent second@s1",
             "volume delete above --with-snapshots", "domain gc --yes",
         ])
         {
             await pool.SpmAsync(line);
         }
         await pool.RefusedAsync("disk create db 8M", "already exists");
+        await pool.RefusedAsync($"backup restore {backups} --alias db", "already exists");
         await pool.RefusedAsync("disk create other --template db", "not a template");
         await pool.RefusedAsync("disk delete second@s1 --yes", "is a snapshot");
         await pool.RefusedAsync("disk resize db 4M", "cannot shrink");
         foreach (var line in (string[])
-            ["disk delete db --yes", "volume delete db --wipe", "disk revert db@s1 --yes", $"backup restore {backups} --in-place"])
+        [
+            "disk delete db --yes", "volume delete db --wipe", "disk revert db@s1 --yes", $"backup restore {backups} --in-place",
+            "volume create above --parent db", "volume set db --legality illegal",
+        ])
         {
             await pool.RefusedAsync(line, Protected);
         }
