@@ -66,6 +66,33 @@ public sealed class DeviceWatchTests
         Assert.Equal(!isUsed, watch.Warnings.Any());
     }
 
+    [Theory]
+    [InlineData(1, true, true, true)]
+    [InlineData(0, true, true, false)]
+    [InlineData(1, false, true, false)]
+    [InlineData(1, true, false, false)]
+    public async Task R50_a_new_process_does_not_resume_guests_on_an_older_copy(
+        ulong missedSeconds, bool hasVolumes, bool isSameBoot, bool isRefused)
+    {
+        var lun = await TestDomain.LunAsync();
+        var host = await TestHost.JoinAsync(lun, 2);
+        var stored = Assert.Single(await HostWatch.HeldAsync(host.Domain)).Lease!;
+        var term = await TestDomain.LeadAsync(lun);
+        if (hasVolumes)
+        {
+            await term.MapsOf(2).SetAsync(1, Formats.SpmVolume.ActivationMode.ReadWrite, 1);
+        }
+        var (directory, boot) = (Directory.CreateTempSubdirectory(), Guid.NewGuid());
+        new RenewalFile(directory.FullName, host.Domain.Uuid, 2, boot).Write(stored with { Timestamp = stored.Timestamp + missedSeconds });
+
+        var next = new RenewalFile(directory.FullName, host.Domain.Uuid, 2, isSameBoot ? boot : Guid.NewGuid());
+        var failure = await Record.ExceptionAsync(() => next.RefuseOlderCopyAsync(host.Domain));
+        directory.Delete(recursive: true);
+
+        Assert.Equal(isRefused ? typeof(Contracts.Refusal) : null, failure?.GetType());
+        await next.RefuseOlderCopyAsync(host.Domain);
+    }
+
     [Fact]
     public async Task A_LUN_that_has_shrunk_is_reported_until_it_has_its_size_again()
     {

@@ -19,6 +19,8 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Fu
     volatile WarningReply[] warnings = [];
     int observations;
 
+    public RenewalFile? Renewals { get; init; }
+
     public IEnumerable<WarningReply> Warnings => warnings;
 
     /// <summary>Completes with the reason once the node must restart to open the new device.</summary>
@@ -28,6 +30,7 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Fu
     public async Task CheckSizesAsync()
     {
         observations = 0;
+        SaveRenewal();
         var group = domain.Latest;
         List<WarningReply> found = [];
         foreach (var pv in group.PhysicalVolumes)
@@ -42,9 +45,10 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Fu
         warnings = [.. found];
     }
 
-    /// <summary>Called after a read has failed. It writes nothing.</summary>
+    /// <summary>Called after a read has failed. It writes nothing to the storage.</summary>
     public async Task CheckFailureAsync()
     {
+        SaveRenewal();
         var path = await FindReturnedAsync();
         observations = path is null ? 0 : observations + 1;
         if (observations >= Confirmations)
@@ -64,7 +68,7 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Fu
             if (again.Group.Uuid != domain.Group.Uuid || again.Group.Version < domain.Seen.Newest || await LacksRenewalAsync(again))
             {
                 warnings = [new(WarningReply.Bad, $"{again.Path} leads to another LUN, or to an older copy of this domain, "
-                    + "so this node does not use it. Connect the right LUN, and do not restart the node before that")];
+                    + "so this node does not use it. Connect the right LUN")];
                 return null;
             }
             foreach (var pv in domain.Latest.PhysicalVolumes)
@@ -82,19 +86,15 @@ sealed class DeviceWatch(PoolDomain domain, Func<Task<PoolDomain>> openAgain, Fu
         return null;
     }
 
-    async Task<bool> LacksRenewalAsync(PoolDomain again)
+    async Task<bool> LacksRenewalAsync(PoolDomain again) => lastRenewal() is { } renewed
+        && await RenewalFile.LacksAsync(again, (int)renewed.OwnerId, renewed.OwnerGeneration, renewed.Timestamp) != false;
+
+    void SaveRenewal()
     {
-        if (lastRenewal() is not { } renewed)
+        if (lastRenewal() is { } renewed)
         {
-            return false;
+            Renewals?.Write(renewed);
         }
-        var sector = new byte[again.Ids.SectorSize];
-        await again.Ids.ReadAsync(again.Geometry.HostIdOffset((int)renewed.OwnerId), sector);
-        if (LeaderRecord.TryParse(LeaderKind.HostId, sector, out var stored) != RecordError.None)
-        {
-            return true;
-        }
-        return (stored!.OwnerGeneration, stored.Timestamp).CompareTo((renewed.OwnerGeneration, renewed.Timestamp)) < 0;
     }
 
     static async Task<bool> FailsAsync(IPvArea? device)
