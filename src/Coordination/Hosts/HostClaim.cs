@@ -22,6 +22,9 @@ sealed record HostClaim(HostIdentity Self)
     /// <summary>Whether the advertised address leads here. A clone that listens on a wildcard may advertise its original's.</summary>
     public Func<bool> OwnsAddress { get; init; } = () => true;
 
+    /// <summary>What <see cref="OwnsAddress"/> was when this state directory last joined; false behind NAT, and null if unknown.</summary>
+    public bool? OwnedAddress { get; init; }
+
     /// <summary>Whether the settings or the state directory name this host id.</summary>
     public bool Names(int hostId) => hostId == Self.HostId || hostId == SavedId;
 

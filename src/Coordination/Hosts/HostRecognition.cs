@@ -81,9 +81,10 @@ sealed class HostRecognition(HostClaim claim)
     Relation RelationToOtherBoot(HostTrace trace, HostRecord record)
     {
         var hasName = record.Name == self.Name;
-        var isRebooted = hasName
-            ? claim.HasAddressOf(record) || (claim.HasRandomPort && claim.HasIpAddressOf(record))
-            : claim.HasAddressOf(record) && claim.OwnsAddress();
+        var hasAddress = claim.HasAddressOf(record) || (hasName && claim.HasRandomPort && claim.HasIpAddressOf(record));
+        // A host behind NAT never owns its address. If that was not recorded, it is assumed only where no volumes are at stake.
+        var mayBeBehindNat = hasName && !(claim.OwnedAddress ?? trace.HasEntries);
+        var isRebooted = hasAddress && (mayBeBehindNat || claim.OwnsAddress());
         if (claim.OwnBoots.Contains(record.BootId) || (isRebooted && !claim.HasSeenTwin))
         {
             return Relation.Own;

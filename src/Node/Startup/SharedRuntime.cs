@@ -127,6 +127,8 @@ sealed class SharedRuntime : IDomainRuntime
         void Joined()
         {
             files.ForgetTwin(services.Log);
+            // The name lookup may hang, and must not delay the first renewal.
+            _ = Task.Run(() => files.RememberAddress(OwnAddress.LeadsHere(services.Address.Value.Url), services.Log), stop);
             ready();
         }
     }

@@ -33,6 +33,8 @@ public sealed class HostRecognitionTests
     [InlineData("boot", "held entries", 7)]
     [InlineData("boot id7", "held entries", 7)]
     [InlineData("boot name saved", "held entries", 7)]
+    [InlineData("boot foreign translated saved", "held entries", 7)]
+    [InlineData("boot foreign saved", "held", 7)]
     [InlineData("boot port random saved", "held entries", 7)]
     [InlineData("boot address saved confirmed", "held entries", 7)]
     [InlineData("boot saved twin confirmed", "entries", 7)]
@@ -62,6 +64,8 @@ public sealed class HostRecognitionTests
     [InlineData("boot port saved", "entries", Clone)]
     [InlineData("boot name port random saved", "entries", Clone)]
     [InlineData("boot name foreign saved", "entries", Clone)]
+    [InlineData("boot foreign saved", "entries", Clone)]
+    [InlineData("boot foreign owned saved", "", Clone)]
     [InlineData("boot saved twin", "entries", Clone)]
     [InlineData("boot name address", "loopback entries", Clone)]
     [InlineData("boot name address saved", "loopback", Clone)]
@@ -141,6 +145,8 @@ public sealed class HostRecognitionTests
         "saved" => claim with { SavedId = 7 },
         "random" => claim with { HasRandomPort = true },
         "foreign" => claim with { OwnsAddress = () => false },
+        "owned" => claim with { OwnedAddress = true },
+        "translated" => claim with { OwnedAddress = false },
         "twin" => claim with { HasSeenTwin = true },
         "confirmed" => claim with { OwnBoots = [Recorded.BootId] },
         _ => throw new ArgumentException(word, nameof(words)),
