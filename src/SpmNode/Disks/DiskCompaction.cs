@@ -73,7 +73,8 @@ sealed class DiskCompaction(DiskRunner runner)
             return;
         }
         var freedBytes = 0L;
-        foreach (var snapshot in chain.Snapshots.Where(one => one.State == "ready" && one.AllocatedBytes > domain.ExtentSizeBytes))
+        var lasting = chain.Snapshots.Where(one => one is { State: "ready", Name: not Snapshot });
+        foreach (var snapshot in lasting.Where(one => one.AllocatedBytes > domain.ExtentSizeBytes))
         {
             try
             {

@@ -84,7 +84,9 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
     async Task ReduceAsync(ulong operation, List<VolumeInfo> readOnly, bool isHostWaiting)
     {
         Func<VolumeInfo, Task> reduce = isHostWaiting && reducing.Add(operation) ? work.ReduceReadOnlyAsync : work.TryReduceReadOnlyAsync;
-        await Task.WhenAll(readOnly.Select(reduce));
+        // Undoing a compaction merges into its snapshot, and must work when the copy has filled the pool up to the reserve.
+        bool KeepsSpace(VolumeInfo layer) => SnapshotLabel.NameOf(work.Find(layer.Uuid) ?? layer) == SnapshotLabel.Compaction;
+        await Task.WhenAll(readOnly.Where(layer => !KeepsSpace(layer)).Select(reduce));
         reducing.Remove(operation);
     }
 

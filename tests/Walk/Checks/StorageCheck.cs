@@ -52,7 +52,8 @@ sealed class StorageCheck
                 if (volume.Format == "cow")
                 {
                     var endBytes = Image.Check($"{volume}", path);
-                    if (volume != disk.Top && pool.IsBlock(disk.Domain) && pool.Layout.ReducesSnapshots)
+                    var isTemporary = volume.Alias?.EndsWith("@spm-compact", StringComparison.Ordinal) == true;
+                    if (volume != disk.Top && !isTemporary && pool.IsBlock(disk.Domain) && pool.Layout.ReducesSnapshots)
                     {
                         CheckSpareExtents(volume, endBytes);
                     }
