@@ -41,7 +41,8 @@ internal static unsafe class DeviceCalls
     public static IOException Failure(string device, DeviceRequest request, int errno) => errno == EndOfDevice
         ? new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} was incomplete: the device has shrunk. "
             + "Check the LUN.")
-        : new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} failed: {Errno.Text(errno)}. Check the paths to the storage and the kernel log.", errno);
+        : new($"{request.Verb} of {request.LengthBytes} bytes at {request.OffsetBytes} of {device} failed: {Errno.Text(errno)}. "
+            + (errno == Errno.ENOSPC ? "Free space on the storage." : "Check the paths to the storage and the kernel log."), errno);
 
     static int Read(int descriptor, DeviceRequest request, bool grows)
     {

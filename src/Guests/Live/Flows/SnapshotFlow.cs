@@ -104,7 +104,8 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 
     public override Task AbandonAsync(TaskVolumes pool)
     {
-        if (Work.Note.IsDone && Work.Status.Frozen is null)
+        // Without marks, the SPM has concluded the snapshot already, and no guest was looked for.
+        if (Work.Note.IsDone && Work.Status.Frozen is null && pool.Marked.Count > 0)
         {
             Work.Status = Work.Status with { Remark =
                 "the guest exited in the meantime: the snapshot may contain its state at the time of exit." };
