@@ -85,6 +85,8 @@ static class BackupOperations
         disk.Change(_ => backup.Content);
         disk.Snapshots.Clear();
         disk.Template = null;
+        var claimants = user.Volumes(disk.Domain).FindAll(volume => volume.Json.Text("disk") == disk.Top!.Image && !volume.IsArriving);
+        Fault.Unless(claimants.TrueForAll(volume => volume.Alias == disk.Name), $"replaced content has the id of {disk.Name}");
         user.Delete(disk.Domain, volume => volume.Alias.StartsWith($"{disk.Name}@", StringComparison.Ordinal), "--with-snapshots");
     }
 }

@@ -9,7 +9,7 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
     public static readonly Operation[] All =
     [
         .. DiskOperations.All, .. ChainOperations.All, .. GuestOperations.All, .. BackupOperations.All, .. MoveOperations.All,
-        .. WholeDiskOperations.All,
+        .. WholeDiskOperations.All, .. IdentityOperations.All,
         .. SpaceOperations.All, .. HostOperations.All, .. DefinitionOperations.All, .. Failures.All,
     ];
 
