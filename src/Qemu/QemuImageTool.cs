@@ -37,7 +37,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         {
             throw Refusal.Conflict($"volume {image.Volume} was not moved: {fault}. {BackingRecord.Advice(Guid.Parse(image.Volume))}.");
         }
-        if (!BackingName.IsRelative(header.BackingFile!))
+        if (!BackingName.IsRelative(header.BackingFile ?? ""))
         {
             await SetBackingAsync(image, image with { Volume = parent.Name, Format = format }, mayWrite, stop);
         }

@@ -16,7 +16,7 @@ static class BackingPaths
         }
         foreach (var (layer, below) in chain.Zip(chain.Skip(1)).Where(pair => !pair.First.IsSocket))
         {
-            if (await TryReadAsync(open, layer) is not { } header)
+            if (await TryReadAsync(open, layer) is not { BackingFile: { } name } header)
             {
                 continue;
             }
@@ -26,7 +26,7 @@ static class BackingPaths
             }
             try
             {
-                links.AllowBackingName(header.BackingFile!);
+                links.AllowBackingName(name);
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {

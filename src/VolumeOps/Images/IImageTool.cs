@@ -18,7 +18,7 @@ interface IImageTool
 
     /// <summary>
     /// Validates a volume that has arrived from another domain, where a guest or an operator may have written any header. A path of that
-    /// domain's hosts is replaced with the parent's UUID.
+    /// domain's hosts, or a missing name, is replaced with the parent's UUID.
     /// </summary>
     /// <param name="parent">The parent in the pool's record; null if the volume has none.</param>
     Task AcceptAsync(ImageLayer image, VolumeInfo? parent, Func<bool> mayWrite, CancellationToken stop);

@@ -19,8 +19,7 @@ static class VolumeHeader
             return null;
         }
         return await FaultAsync(image, volume.Parent != Guid.Empty, header =>
-            BackingRecord.NameFault(header, BackingRecord.ParentsOf(volume, find)) is { } fault
-                ? $"{fault}. {BackingRecord.Advice(volume.Uuid)}" : null);
+            BackingRecord.Fault(header, volume, find) is { } fault ? $"{fault}. {BackingRecord.Advice(volume.Uuid)}" : null);
     }
 
     /// <param name="image">The contents of a qcow2 volume.</param>

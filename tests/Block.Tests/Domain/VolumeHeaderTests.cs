@@ -42,8 +42,7 @@ public sealed class VolumeHeaderTests
     [InlineData(Parent, "vmdk", VolumeFormat.Raw, "the format 'vmdk'")]
     [InlineData(Parent, null, VolumeFormat.Raw, "no format")]
     [InlineData(Parent, "raw", VolumeFormat.Cow, "the format 'raw'")]
-    [InlineData(null, null, VolumeFormat.Cow, "no backing file")]
-    public void A_header_must_have_the_format_of_the_recorded_parent(string? name, string? stated, VolumeFormat format, string fault) =>
+    public void A_header_must_have_the_format_of_the_recorded_parent(string name, string? stated, VolumeFormat format, string fault) =>
         Assert.Contains(fault, BackingRecord.Fault(new Qcow2Extensions(name, stated, null, null, null), Guid.Parse(Parent), format));
 
     [Theory]

@@ -96,6 +96,21 @@ public sealed class LibvirtHabitTests
         Assert.Equal("", await a.DoAsync("find /var/lib/spm/disks -type f"));
     }
 
+    [Fact]
+    public async Task A_guest_on_a_raw_base_starts_again_after_live_merges()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        await pool.A.DoAsync($"""
+            spm volume create --size 16M --alias db --format raw
+            {IdleGuest.Install} --name vm --disk $(spm volume info db --print virt-install),bus=virtio
+            {IdleGuest.Write(0, 0, 7)}
+            for name in a b c; do spm snapshot create db --name $name; done
+            spm snapshot delete db a; spm snapshot delete db c; spm volume check db
+            virsh destroy vm; virsh start vm; virsh destroy vm
+            {IdleGuest.Verify("db", 7)}
+            """);
+    }
+
     static async Task<List<string>> TryAllAsync(LibvirtHost host, string state)
     {
         List<string> wrong = [];

@@ -26,7 +26,7 @@ public sealed class BackingPathsTests : IDisposable
     [InlineData(Parent, "qcow2", true, "the format 'qcow2'")]
     [InlineData($"ROOT/outside/{Place}", "raw", false, "which is not the volume")]
     [InlineData($"nbd+unix:///{Parent}?socket=ROOT/outside/{Place}", "raw", false, "which is not the volume")]
-    [InlineData("", "raw", false, "names no backing file")]
+    [InlineData("", "raw", false, null)]
     public async Task A_header_must_lead_to_the_raw_layer_below(string name, string format, bool parentLooksLikeImage, string? fault)
     {
         Write($"outside/{Place}", new byte[4096]);

@@ -97,7 +97,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         if (Work.Note.Job is not null && chain is not null)
         {
-            await NameParentsAsync(guest, chain);
+            await NameParentsAsync(guest, chain, pulls, stays);
         }
         foreach (var volume in LiveMarks.Involved(upper, pool.All).Where(volume => Host.Find(volume.Uuid) is { ReadOnly: false }))
         {
@@ -121,13 +121,32 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => guest.VolumeOf(image) == (marked.Mark!.Kind == LiveKind.Pull ? marked.Uuid : marked.Parent);
 
     /// <summary>Restores the backing file names: libvirt writes host paths into the headers, but oVirt accepts only UUIDs.</summary>
-    async Task NameParentsAsync(LiveGuest guest, OpenChain chain)
+    async Task NameParentsAsync(LiveGuest guest, OpenChain chain, bool pulls, Guid stays)
     {
         bool IsWritable(OpenImage open) => guest.VolumeOf(open) is { } volume && Host.Find(volume) is { ReadOnly: false };
         foreach (var (image, below) in chain.Images.Zip(chain.Images.Skip(1)).Where(pair => IsWritable(pair.First)))
         {
-            await guest.Orders.TryAsync("change-backing-file", new { Device = chain.Root, ImageNodeName = image.Node, BackingFile = $"{guest.VolumeOf(below)}" });
+            var name = $"{guest.VolumeOf(below)}";
+            var wasRewritten = guest.VolumeOf(pulls ? image : below) == stays;
+            // change-backing-file also records the image's own format as its parent's, which is wrong for a raw parent.
+            if (below.Format == "raw" && (!wasRewritten || await TryNameRawParentAsync(guest, image, below, name)))
+            {
+                continue;
+            }
+            await guest.Orders.TryAsync("change-backing-file", new { Device = chain.Root, ImageNodeName = image.Node, BackingFile = name });
         }
+    }
+
+    /// <summary>A stream down to the direct parent copies nothing. It only writes the parent's name and format into the header.</summary>
+    async Task<bool> TryNameRawParentAsync(LiveGuest guest, OpenImage image, OpenImage parent, string name)
+    {
+        var stream = new { JobId = Work.Name, Device = image.Node, BaseNode = parent.Node, BackingFile = name };
+        var hasStarted = await guest.Orders.TryAsync("block-stream", stream);
+        while (hasStarted && (await guest.Orders.JobsAsync()).Any(job => job.Id == Work.Name))
+        {
+            await Host.PauseAsync(TimeSpan.FromMilliseconds(20));
+        }
+        return hasStarted;
     }
 
     void ReportPartialMerge(string next) => Work.Status = Work.Status with { Remark =
