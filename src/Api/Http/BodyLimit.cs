@@ -14,11 +14,18 @@ static partial class BodyLimit
     /// <summary>A guest's archive in base64. Its UEFI variables alone have 64 MiB on arm64.</summary>
     const long ArchiveBytes = 96 << 20;
 
+    /// <summary>libvirt lists the backing chain of each disk, indented, which takes about 300 KiB for the longest one.</summary>
+    const long HookBytes = 4 << 20;
+
     public static long Of(HttpRequest request)
     {
         if (IsDiskData(request))
         {
             return DomainLimits.LargestDiskBytes;
+        }
+        if (HttpMethods.IsPost(request.Method) && Hook().IsMatch(request.Path.Value ?? ""))
+        {
+            return HookBytes;
         }
         return HttpMethods.IsPut(request.Method) && DefinitionSteps().IsMatch(request.Path.Value ?? "") ? ArchiveBytes : JsonBytes;
     }
@@ -30,6 +37,9 @@ static partial class BodyLimit
 
     [GeneratedRegex(@"/transfers/[^/]+/content/?\z", RegexOptions.IgnoreCase)]
     private static partial Regex Content();
+
+    [GeneratedRegex(@"/libvirt/hook/?\z", RegexOptions.IgnoreCase)]
+    private static partial Regex Hook();
 
     [GeneratedRegex(@"(?<!/(definitions|attachments))/definition-steps/?\z", RegexOptions.IgnoreCase)]
     private static partial Regex DefinitionSteps();

@@ -23,6 +23,7 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
     {
         try
         {
+            RefuseDeep(xml);
             using var reader = XmlReader.Create(new StringReader(xml));
             var root = XElement.Load(reader);
             return Guid.TryParse((string?)root.Element("uuid"), out var uuid) && (string?)root.Element("name") is { Length: > 0 } name
@@ -32,6 +33,20 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
         catch (XmlException wrong)
         {
             throw Refusal.Invalid($"the input is not the XML of a libvirt domain: {wrong.Message}");
+        }
+    }
+
+    /// <summary>Deep nesting takes quadratic time and memory. A disk with the longest backing chain stays below the limit.</summary>
+    static void RefuseDeep(string xml)
+    {
+        const int MaxDepth = 256;
+        using var scan = XmlReader.Create(new StringReader(xml));
+        while (scan.Read())
+        {
+            if (scan.Depth > MaxDepth)
+            {
+                throw new XmlException($"It nests more than {MaxDepth} elements.");
+            }
         }
     }
 }

@@ -35,11 +35,11 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
     /// </summary>
-    public async Task<IGuestControl> ControlAsync() => (await NodesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
+    public async Task<IGuestControl> ControlAsync() => (await orders.NodeNamesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
         ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!), host.Links)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
-    public async Task<bool> HasBegunAsync(GuestTask task) => (await NodesAsync()).Contains(task.Name);
+    public async Task<bool> HasBegunAsync(GuestTask task) => (await orders.NodeNamesAsync()).Contains(task.Name);
 
     public Guid? VolumeOf(OpenImage image) => host.VolumeAt(image.Path);
 
@@ -109,10 +109,6 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     }
 
     public Task DropAsync(Guid volume) => DropAsync(image => VolumeOf(image) == volume);
-
-    /// <remarks>Uses query-blockstats, which QEMU survives in every state of a stream job.</remarks>
-    async Task<IEnumerable<string>> NodesAsync() =>
-        (await orders.RunAsync("query-blockstats", new { QueryNodes = true })).EnumerateArray().Select(node => node.TryGetProperty("node-name", out var name) ? $"{name}" : "");
 
     LiveDisk Compare(OpenChain chain, IReadOnlyList<VolumeInfo> all)
     {

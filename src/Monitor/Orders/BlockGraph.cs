@@ -30,13 +30,13 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
     /// <param name="links">
     /// The reply to <c>x-debug-query-block-graph</c>, the only query that names the backing node of a node that only an export uses.
     /// </param>
-    /// <param name="devices">The reply to <c>query-blockstats</c>.</param>
-    public static BlockGraph Read(JsonElement nodes, JsonElement links, JsonElement devices, JsonElement exports)
+    /// <param name="devices">The reply to <c>query-blockstats</c>; null to find the devices in the links.</param>
+    public static BlockGraph Read(JsonElement nodes, JsonElement links, JsonElement? devices, JsonElement exports)
     {
-        var names = (links.Member("nodes") ?? default).Items().Where(node => node.Text("type") == "block-driver").ToLookup(node => node.Number("id"), node => node.Text("name"));
+        var names = NamesIn(links);
         // The descriptions may be older than the links, and include deleted nodes.
         var existing = names.SelectMany(name => name).ToHashSet();
-        var byName = nodes.Items().Where(node => existing.Contains(node.Text("node-name"))).ToLookup(node => node.Text("node-name") ?? "");
+        var byName = nodes.Items().Where(node => existing.Contains(node.Text("node-name") ?? "")).ToLookup(node => node.Text("node-name") ?? "");
         var edges = (links.Member("edges") ?? default).Items()
             .ToLookup(edge => (names[edge.Number("parent")].FirstOrDefault(), edge.Text("name")), edge => names[edge.Number("child")].FirstOrDefault());
         string? Child(string node, string role) => edges[(node, role)].FirstOrDefault();
@@ -57,12 +57,27 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
                 .Where(node => IsFormat(node) || (Child(node, "backing") ?? Child(node, "file")) is null).Select(Image),
         ]);
 
-        var roots = devices.Items().Select(device => device.Text("node-name"))
+        var roots = (devices?.Items().Select(device => device.Text("node-name")) ?? DeviceRootsIn(links))
             .Concat(exports.Items().Select(export => export.Text("node-name")));
         return new(
             [.. roots.OfType<string>().Distinct().Select(Chain).Where(chain => chain.Images.Count > 0)], [.. byName.Select(node => node.Key).Where(IsFormat).Select(Image)],
             byName.Select(node => node.Key).ToHashSet(), [.. exports.Items().Select(export => export.Text("id") ?? "")],
             nodes.Items().SelectMany(node => (node.Member("dirty-bitmaps") ?? default).Items()).Where(bitmap => bitmap.Text("name") is null).Sum(bitmap => bitmap.Number("count") ?? 0));
+    }
+
+    /// <summary>The names of the block nodes, by their ids in the links.</summary>
+    internal static ILookup<long?, string> NamesIn(JsonElement links) => (links.Member("nodes") ?? default).Items()
+        .Where(node => node.Text("type") == "block-driver").ToLookup(node => node.Number("id"), node => node.Text("name") ?? "");
+
+    /// <remarks>The backends of jobs and exports have no name.</remarks>
+    private static IEnumerable<string?> DeviceRootsIn(JsonElement links)
+    {
+        var names = NamesIn(links);
+        var devices = (links.Member("nodes") ?? default).Items()
+            .Where(node => node.Text("type") == "block-backend" && node.Text("name") is { Length: > 0 })
+            .Select(node => node.Number("id")).ToHashSet();
+        return (links.Member("edges") ?? default).Items().Where(edge => devices.Contains(edge.Number("parent")))
+            .Select(edge => names[edge.Number("child")].FirstOrDefault());
     }
 
     private static OpenImage ReadImage(JsonElement node, JsonElement bottom)

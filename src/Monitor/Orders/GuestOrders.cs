@@ -90,9 +90,27 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
         if ((await JobsAsync()).Any(job => job.Type == "stream"))
             return null;
         var (nodes, _) = await Nodes.GetAsync(this, mustRead);
-        return BlockGraph.Read(
-            nodes.Reply, await RunAsync("x-debug-query-block-graph"), await RunAsync("query-blockstats"),
-            await RunAsync("query-block-exports"));
+        var links = await RunAsync("x-debug-query-block-graph");
+        return BlockGraph.Read(nodes.Reply, links, await TryNestedAsync(null), await RunAsync("query-block-exports"));
+    }
+
+    /// <remarks>QEMU survives these queries in every state of a stream job.</remarks>
+    public async Task<IEnumerable<string>> NodeNamesAsync() => await TryNestedAsync(new { QueryNodes = true }) is { } nodes
+        ? nodes.Items().Select(node => node.Text("node-name") ?? "")
+        : BlockGraph.NamesIn(await RunAsync("x-debug-query-block-graph")).SelectMany(name => name);
+
+    /// <summary>Runs <c>query-blockstats</c>, whose reply nests one level for each layer of a chain.</summary>
+    /// <returns>Null if libvirt cannot pass the reply on. Its JSON library, yajl, stops at 128 levels.</returns>
+    private async Task<JsonElement?> TryNestedAsync(object? arguments)
+    {
+        try
+        {
+            return await RunAsync("query-blockstats", arguments);
+        }
+        catch (QmpCommandException)
+        {
+            return null;
+        }
     }
 
     /// <summary>Flushes QEMU's cache of an image. This uses the human monitor, because QMP has no such command.</summary>

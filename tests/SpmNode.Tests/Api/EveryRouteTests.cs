@@ -144,6 +144,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
             {
                 "PUT /v1/transfers/{transfer}/content" => (64L << 40, "| size of a request with disk data | 64 TiB"),
                 "PUT /v1/definition-steps" => (96L << 20, "| size of a request with a guest's archive | 96 MiB"),
+                "POST /v1/libvirt/hook" => (4L << 20, "| size of the libvirt hook's request, and nesting of a domain's XML | 4 MiB"),
                 _ => (64L << 10, "| size of any other request | 64 KiB"),
             };
             Assert.Contains(row, manual, StringComparison.Ordinal);
