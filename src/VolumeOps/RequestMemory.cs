@@ -45,7 +45,7 @@ sealed class RequestMemory(IRequestLog log)
 
         async Task<T> RunAsync()
         {
-            if (FindDone(id, text) is { } volume)
+            if (FindNoted(id, text) is { } volume)
             {
                 return await again(volume);
             }
@@ -105,15 +105,20 @@ sealed class RequestMemory(IRequestLog log)
         return known is not ({ IsOpen: true } or { Answer.Outcome: OperationOutcome.Undone }) || Deduplicator.IsRunning(id);
     }
 
-    Guid? FindDone(RequestId id, string text)
+    Guid? FindDone(RequestId id, string text) => FindNoted(id, text) ?? log.Find(id) switch
     {
-        var (own, other) = (log.Find(id), log.Find(OperationKey(text)));
-        if ((other.Answer ?? own.Answer) is { } answer)
-        {
-            return answer.Outcome == OperationOutcome.Done ? answer.Volume : null;
-        }
-        return (own.IsForgotten || other.IsForgotten) && !own.IsOpen ? throw RequestDeduplicator.TooOld(id) : null;
-    }
+        { Answer: { Outcome: OperationOutcome.Done } done } => done.Volume,
+        { Answer: null, IsOpen: false, IsForgotten: true } => throw RequestDeduplicator.TooOld(id),
+        _ => null,
+    };
+
+    /// <summary>Looks for an outcome that is not stored under the request's own id.</summary>
+    Guid? FindNoted(RequestId id, string text) => log.Find(OperationKey(text)) switch
+    {
+        { Answer: { } noted } => noted.Volume,
+        { IsForgotten: true } => throw RequestDeduplicator.TooOld(id),
+        _ => null,
+    };
 
     /// <remarks>The digest is queued before the request runs, so it is on the storage whenever the outcome is.</remarks>
     void Bind(RequestId id, string level, IReadOnlyList<Guid> digests)

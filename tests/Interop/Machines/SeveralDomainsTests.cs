@@ -54,6 +54,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             done
             truncate -s 12G {folder}/main/lun {folder}/second/lun
             spm init --domain {folder}/main/lun --io-timeout 2 --watchdog-timeout 0 --watchdog none --yes
+            spm domain info --domain {folder}/main/lun --json | grep refusesShortPrefixes
             spm domain attach second --domain {folder}/second/lun --create --yes
             spm domain attach nas --domain {folder}/nas --create --yes
             """);
@@ -101,6 +102,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             cd {folder}; mkdir nas fast; truncate -s 14G big; truncate -s 10G small; truncate -s 1G disk
             mkfs.btrfs -q disk; mount -o loop disk fast
             spm init --domain nas --io-timeout 2 --yes
+            spm domain info --domain ./nas --json | grep refusesShortPrefixes
             spm domain attach Big --domain ./big --create --watchdog none --yes
             spm domain attach small --domain ./small --create --yes
             spm domain attach fast --domain ./fast --create --kind btrfs --yes
