@@ -53,6 +53,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         {
             await parts.Drift.BeforeAsync(admitted);
             await DomainRules.BeforeAsync(admitted, parts.Work, area, clock);
+            await DiskIds.StoreAsync(admitted, parts.Work);
             // A deletion by name differs from one by UUID, so this gets the request as it was typed.
             await ImpliedNames.StoreAsync(request, parts.Work);
             return await parts.Handlers.AnswerAsync(admitted, progress, stop);

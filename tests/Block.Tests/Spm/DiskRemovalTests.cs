@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
 
@@ -93,6 +94,23 @@ public sealed class DiskRemovalTests
 
         Assert.Equal(first[0].Volume, (await pool.AskAsync(request)).Volume);
         await AssertLeftAsync(pool, second);
+    }
+
+    [Fact]
+    public async Task R52_a_branch_without_a_label_does_not_inherit_the_id_of_the_deleted_disk()
+    {
+        var (pool, term, _) = await TestPool.LeadAsync();
+        var first = await CreateAsync(pool, alias: "db");
+        await pool.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "db" });
+        var branch = await CreateAsync(pool, first, "trial");
+        // Release 1.1.0 wrote no label.
+        await term.Term.Volumes.ChangeSlotAsync(
+            branch.Slot!.Value, Guid.Parse(branch.Volume), term.Domain.Slots, slot => slot.WithDiskId(null));
+
+        await pool.AskAsync(whole);
+
+        Assert.Equal(branch.Volume, (await pool.AskAsync(new GetVolumeRequest("trial"))).Disk);
+        await Assert.ThrowsAsync<Refusal>(() => pool.AskAsync(new GetVolumeRequest(first.Image)));
     }
 
     /// <returns>The disk 'db' and two snapshots, top first.</returns>
