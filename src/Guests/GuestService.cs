@@ -217,7 +217,7 @@ sealed class GuestService(
         {
             throw Refusal.Conflict($"a guest '{name}' is already watched at {known.Qmp}. "
                 + (known.Watch.State.Connected ? "Choose another name for this one."
-                    : $"It is not connected: 'spm guest forget {name}' frees the name."));
+                    : $"It is not connected: 'spm guest forget {Shell.Word(name)}' frees the name."));
         }
         if (request.Agent is { } agent && !Path.IsPathRooted(agent))
         {

@@ -39,7 +39,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         if (Unmounted(directory, mounts, PointsOf(fstab)) is { } missing)
         {
             throw Refusal.Unavailable($"{directory}: /etc/fstab lists a file system for {missing}, but it is not mounted: "
-                + $"the domain would be stored on the underlying disk. Run 'mount {missing}', then try again.");
+                + $"the domain would be stored on the underlying disk. Run 'mount {Shell.Word(missing)}', then try again.");
         }
         return mounts.Where(mount => IsBelow(directory, mount.Point)).Select((mount, at) => (mount, at)).OrderBy(one => one.mount.Point.Length).ThenBy(one => one.at).Select(one => one.mount).LastOrDefault()
             ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "

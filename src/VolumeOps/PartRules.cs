@@ -42,9 +42,10 @@ static class PartRules
     public static Refusal RefuseTemplate(VolumeInfo template, string what, bool isLocal)
     {
         var called = template.Alias is { } alias ? $"'{alias}'" : template.Name;
-        var create = $"'spm volume create --parent {template.Name}' creates a volume from it";
+        var create = $"'spm volume create --parent {Shell.Word(template.Name)}' creates a volume from it";
         var message = isLocal
-            ? $"{called} is a template, and templates cannot be {what}. {create}; 'spm template forget {template.Name}' removes it."
+            ? $"{called} is a template, and templates cannot be {what}. {create}; 'spm template forget {Shell.Word(template.Name)}' "
+                + "removes it."
             : $"volume {called} cannot be {what}: it is a template. {create}.";
         return Refusal.Conflict(message).Because(IsTemplate);
     }

@@ -178,7 +178,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
 
     Refusal Gone(string transfer) => Refusal.NotFound(
         $"transfer {transfer} was not found: it has finished, or its SPM has stopped. "
-        + $"'spm task show {transfer}' shows what is known about it.").Because(
+        + $"'spm task show {Shell.Word(transfer)}' shows what is known about it.").Because(
         tasks.Find(transfer) is null or { Code: nameof(RefusalCode.NotLeader) or nameof(RefusalCode.OutcomeUnknown) }
             ? FailoverReasons.SpmLost : null);
 }

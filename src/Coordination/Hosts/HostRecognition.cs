@@ -116,13 +116,13 @@ sealed class HostRecognition(HostClaim claim)
             $"{Describe(trace)} has this machine's id, and may be another machine. If this machine is a clone, give it its own id with "
             + "'rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup', and its own name and host id. "
             + "If it is that host after a reboot, confirm this with "
-            + $"'mkdir -p {Path.Combine(self.StateDirectory, HostClaim.OwnBootsFolder, $"{trace.Record!.BootId}")}'.",
+            + $"'mkdir -p {Shell.Word(Path.Combine(self.StateDirectory, HostClaim.OwnBootsFolder, $"{trace.Record!.BootId}"))}'.",
         Relation.FormerMachineId when trace.HasEntries =>
             $"the machine id has changed since {Describe(trace)} activated volumes on this machine. Restore it with "
             + $"{RestoreCommand(trace)}; it can be changed when no volume is active. A second node needs its own name and host id.",
         Relation.Namesake when trace.HasEntries || (trace.IsHeld && trace.Id != self.HostId && !IsSucceeded(trace)) =>
             $"{Describe(trace)} has this name, but another machine id. If that is another host, choose another name with --name. "
-            + $"If this machine replaces it, run 'spm host confirm-dead {trace.Id} --yes {self.Name}' on another host, "
+            + $"If this machine replaces it, run 'spm host confirm-dead {trace.Id} --yes {Shell.Word(self.Name)}' on another host, "
             + $"or restore its machine id here with {RestoreCommand(trace)}.",
         _ => null,
     };
@@ -148,7 +148,8 @@ sealed class HostRecognition(HostClaim claim)
             if (trace.HasEntries && (RelationOf(trace) == Relation.Own || trace.Record?.Name == self.Name))
             {
                 warnings.Add($"host id {trace.Id} was also this host's and has volumes active, which this node does not serve. "
-                    + $"When no guest uses them, run 'spm host confirm-dead {trace.Id} --yes {trace.Record?.Name ?? self.Name}'");
+                    + "When no guest uses them, run "
+                    + $"'spm host confirm-dead {trace.Id} --yes {Shell.Word(trace.Record?.Name ?? self.Name)}'");
             }
             else if (trace.Record?.Name == self.Name && !trace.IsHeld)
             {

@@ -23,7 +23,8 @@ sealed class LeaseDirectory(IControlArea controlArea)
         if (index.Find(name) is not { } number)
         {
             throw Refusal.NotFound(
-                $"lease '{name}' does not exist. 'spm lease list' shows all leases; 'spm lease create --name {name}' creates it.");
+                $"lease '{name}' does not exist. 'spm lease list' shows all leases; 'spm lease create --name {Shell.Word(name)}' creates "
+                    + "it.");
         }
         return index[number].Record is { IsUpdating: false }
             ? number

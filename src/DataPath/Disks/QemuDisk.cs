@@ -116,7 +116,7 @@ static partial class QemuDisk
     static string NodeAt(IReadOnlyList<DiskLayer> disk, int depth) => depth == 0 ? NodeOf(disk) : $"{NodeOf(disk)}.{depth}";
 
     /// <summary>Quotes the text for a shell if necessary, for example a path with a space.</summary>
-    public static string Word(string text) =>
+    static string Word(string text) =>
         PlainWord().IsMatch(text) ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
     [GeneratedRegex(@"\A[A-Za-z0-9_@%+=:,./-]+\z")]

@@ -105,7 +105,7 @@ sealed partial class DiskLinks(string folder, string store)
         }
     }
 
-    public string MoveAdvice => $"To move it elsewhere, run 'chattr -i {store}' directly before 'mv'";
+    public string MoveAdvice => $"To move it elsewhere, run 'chattr -i {Shell.Word(store)}' directly before 'mv'";
 
     /// <summary>Points a disk's path to the placeholder.</summary>
     public void Unlink(string name)

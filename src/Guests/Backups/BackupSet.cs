@@ -79,7 +79,7 @@ static class BackupSet
     public static IEnumerable<string> ChainIn(string directory, string? disk, string? checkpoint, Func<string, IImageFile> open)
     {
         var catalog = new BackupCatalog(directory, open);
-        var advice = $"'spm backup list {directory}' shows the backups.";
+        var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
         var ofDisk = catalog.Named(disk);
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
         if (found.Select(one => $"'{one.Disk}' ({one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
@@ -100,7 +100,8 @@ static class BackupSet
         {
             var complete = ofDisk.Find(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
             throw Refusal.Damaged($"'{wanted.Disk}' was not restored: {problem.TrimEnd('.')}. Put that backup back"
-                + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {complete}")}. {advice}");
+                + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {Shell.Word(complete)}")}. "
+                + advice);
         }
         return catalog.ChainOf(wanted).Select(link => link.File);
     }

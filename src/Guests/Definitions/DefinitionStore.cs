@@ -13,7 +13,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
     public string Name => GuestLabel.NameOf(Volume);
 
     /// <summary>The name as a word of a command.</summary>
-    public string Word => QemuDisk.Word(Name);
+    public string Word => Shell.Word(Name);
 
     /// <exception cref="Refusal">H7: the guest must not start, because libvirt would silently give it a new TPM.</exception>
     public GuestRecord Valid => Record switch

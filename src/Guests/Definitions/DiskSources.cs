@@ -38,7 +38,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
                 disk.Element.ReplaceWith(found.TryGetValue(disk.Target, out var one) ? XElement.Parse(one.Source.Local)
                     : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{PortableXml.AliasOf(disk)}' with image "
                         + $"{PortableXml.ImageOf(disk)}, is in no domain of this host. Restore it, register the guest without it, or run "
-                        + $"'spm guest unregister {QemuDisk.Word(copy.Name)}'."));
+                        + $"'spm guest unregister {Shell.Word(copy.Name)}'."));
             }
         });
     }

@@ -29,7 +29,7 @@ static class PortabilityCheck
         var outside = portable.Disks.Where(disk => disk.Layers is not []).ToList();
         var problem = outside.Find(disk => !disk.ReadOnly) is { } local
             ? $"{local.Target} ({local.Layers[0].Path}) is writable, and is not a disk of a shared domain. "
-                + $"Move it there with 'spm guest import {QemuDisk.Word(portable.Name)}', or detach it"
+                + $"Move it there with 'spm guest import {Shell.Word(portable.Name)}', or detach it"
             : !PortableXml.WritableDisks(portable).Any() ? "it has no writable disk in the pool, so nothing keeps it from running twice"
             : portable.HasOwnMonitor ? "it has a QMP socket of its own, so its disks are managed by hand. Remove that socket"
             : PortableXml.EmulatedTpms(root).Elements("source").Any() ? "its TPM has a <source>. Use libvirt's default location"

@@ -18,7 +18,7 @@ sealed class Registration(
         if (found?.Guest is { } other && (other.Name, other.Uuid) != (domain.Name, domain.Uuid))
         {
             throw Refusal.Conflict($"the pool has the guest '{other.Name}' with UUID {other.Uuid}, and this one is '{domain.Name}' with "
-                + $"{domain.Uuid}. Choose another name and UUID, or run 'spm guest unregister {QemuDisk.Word(other.Name)}' first.");
+                + $"{domain.Uuid}. Choose another name and UUID, or run 'spm guest unregister {Shell.Word(other.Name)}' first.");
         }
         if (found?.Node is { } owner)
         {

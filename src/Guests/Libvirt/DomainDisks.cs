@@ -44,7 +44,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         if (paths.FirstOrDefault(files.Contains) is { } path)
         {
             throw Refusal.Conflict($"{path} is a local file that hides the pool's disk of that name. If it has the guest's data, run "
-                + $"'spm guest import {QemuDisk.Word(domain.Name)}'. Otherwise move it away. {links.MoveAdvice}.");
+                + $"'spm guest import {Shell.Word(domain.Name)}'. Otherwise move it away. {links.MoveAdvice}.");
         }
     }
 
@@ -79,7 +79,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     {
         var top = TopOf(disk, all) ?? throw Refusal.NotFound(
             $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; it may have been deleted. "
-            + $"Remove it with 'virsh detach-disk {QemuDisk.Word(domain.Name)} {disk.Xml.Target} --config'.");
+            + $"Remove it with 'virsh detach-disk {Shell.Word(domain.Name)} {Shell.Word(disk.Xml.Target)} --config'.");
         var (chain, disks) = (GuestDisk.Chain(top, all), DiskMap.Of(all));
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
             id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top));
@@ -124,9 +124,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
 
     public static Refusal Outdated(DomainXml domain, PoolDisk disk, VolumeInfo top, string problem) => Refusal.Conflict(
         PortableXml.RevisionOf(domain) is not null
-        ? $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Start it with: spm guest start {QemuDisk.Word(domain.Name)}"
-        : $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {QemuDisk.Word(domain.Name)} "
-        + $"{QemuDisk.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
+        ? $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Start it with: spm guest start {Shell.Word(domain.Name)}"
+        : $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {Shell.Word(domain.Name)} "
+        + $"{Shell.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
 
     /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>
     public static bool EndsWithUuid(string path) =>

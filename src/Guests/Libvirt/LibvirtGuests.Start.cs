@@ -20,7 +20,7 @@ sealed partial class LibvirtGuests
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
         var writable = found.Where(disk => !disk.Xml.ReadOnly).Select(disk => (Disk: disk, Top: DomainDisks.TopOf(disk, all)
             ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
-                + $"state with 'virsh start {QemuDisk.Word(domain.Name)} --force-boot'."))).ToList();
+                + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToList();
         await saved.RequireUnchangedAsync(domain, writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared), all);
         return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
     }

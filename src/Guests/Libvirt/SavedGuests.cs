@@ -76,7 +76,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
-                + $"file systems. Boot it instead with 'virsh start {QemuDisk.Word(saved.Name)} --force-boot'. If you are certain that "
+                + $"file systems. Boot it instead with 'virsh start {Shell.Word(saved.Name)} --force-boot'. If you are certain that "
                 + $"its disks have not changed, run 'touch {waiver}' and try again.");
         }
     }

@@ -52,7 +52,7 @@ sealed class GuestSearch(LiveHost host)
         if (asked is null)
         {
             return await ListensAsync(task.Note.Qmp) ? throw Refusal.Conflict(
-                $"guest '{task.Note.Guest}' is no longer watched: 'spm guest watch --qmp {task.Note.Qmp}'.") : null;
+                $"guest '{task.Note.Guest}' is no longer watched: 'spm guest watch --qmp {Shell.Word(task.Note.Qmp)}'.") : null;
         }
         return await ReachAsync(asked, watch) is { } guest && (await guest.HasBegunAsync(task) || await HasAsync(guest, involved)) ? guest : null;
     }

@@ -127,7 +127,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
             return OwnDirectory.OwnerOf(path) != owner || (File.GetUnixFileMode(path) & Others) != 0
                 ? throw Refusal.Conflict($"{path} holds a password and names a program that the node runs, so only the node's user may "
-                    + $"have access to it: 'chown {(owner == 0 ? "root" : owner)} {path}; chmod 600 {path}'.")
+                    + $"have access to it: 'chown {(owner == 0 ? "root" : owner)} {Shell.Word(path)}; chmod 600 {Shell.Word(path)}'.")
                 : new FileInfo(path).Length > MostCharacters ? throw Refusal.Invalid($"{path} is too large for a fence agent's options.")
                 : File.ReadAllLines(path, new UTF8Encoding(false, throwOnInvalidBytes: true));
         }

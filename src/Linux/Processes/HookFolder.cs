@@ -73,12 +73,12 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         if (OwnDirectory.OwnerOf(path) is var has && has != owner)
         {
             throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is owned by user "
-                + $"{has}: 'chown {(owner == 0 ? "root" : owner)} {path}', or remove it.");
+                + $"{has}: 'chown {(owner == 0 ? "root" : owner)} {Shell.Word(path)}', or remove it.");
         }
         if ((ModeOf(path) & Writable) != 0)
         {
             throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is writable by "
-                + $"others: 'chmod go-w {path}', or remove it.");
+                + $"others: 'chmod go-w {Shell.Word(path)}', or remove it.");
         }
     }
 

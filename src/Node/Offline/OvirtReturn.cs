@@ -46,7 +46,8 @@ static class OvirtReturn
             var chain = OvirtNames.LayersOf(top, layers.GetValueOrDefault);
             if (chain.FindIndex(layer => layer.Uuid == disk.Top) is > 0 and var depth)
             {
-                var commands = chain[1..(depth + 1)].Select(snapshot => $"'spm snapshot delete {disk.Image} {snapshot.Name}'");
+                var commands = chain[1..(depth + 1)].Select(snapshot =>
+            $"'spm snapshot delete {Shell.Word(disk.Image)} {Shell.Word(snapshot.Name)}'");
                 return $"has newer snapshots ({string.Join(", ", chain[1..(depth + 1)].Select(SnapshotLabel.NameOf))}), so the VM would "
                     + $"start on old data. Delete them: {string.Join(", ", commands)}";
             }

@@ -34,7 +34,8 @@ static class NodeUnit
         {
             if (Show("SubState") != "running" || Show("InvocationID") != process)
             {
-                throw Refusal.Unavailable($"the node exited before it had joined its pool. See 'journalctl -u {unit}' for the cause.");
+                throw Refusal.Unavailable("the node exited before it had joined its pool. See "
+                    + $"'journalctl -u {Shell.Word(unit)}' for the cause.");
             }
             Thread.Sleep(TimeSpan.FromSeconds(1));
         }
@@ -52,7 +53,8 @@ static class NodeUnit
     {
         if (Run([.. command, unit]) is { ExitCode: not 0, Errors: var why })
         {
-            throw Refusal.Unavailable($"'systemctl {string.Join(' ', command)} {unit}' failed: {why.Trim()} See 'journalctl -u {unit}' "
+            throw Refusal.Unavailable($"'systemctl {string.Join(' ', command)} {Shell.Word(unit)}' failed: {why.Trim()} See "
+                + $"'journalctl -u {Shell.Word(unit)}' "
                 + "for the cause. Fix it, in the settings if necessary, then run that systemctl command again.");
         }
     }

@@ -87,7 +87,7 @@ static class AttachmentVerbs
         if (found.LibvirtType == "network")
         {
             throw Refusal.Unsupported("this node serves disks over NBD, so they have no path ('spm status' shows why). Create the domain "
-                + $"with 'virt-install --disk none', and add the disk with 'spm guest attach GUEST {volume}'.");
+                + $"with 'virt-install --disk none', and add the disk with 'spm guest attach GUEST {Shell.Word(volume)}'.");
         }
         Output.Print(asJson, found, form == "libvirt-path" ? found.Path
             : $"{found.Path},type={found.LibvirtType},driver.type={found.Format},cache=none,discard=unmap,error_policy=stop");

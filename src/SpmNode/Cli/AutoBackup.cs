@@ -162,7 +162,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     }
 
     void FailDamaged(string disk, string problem) => Fail($"some backups of '{disk}' cannot be restored", Refusal.Damaged(
-        $"{problem}. 'spm backup verify {directory}' shows which; they do not count towards --keep."));
+        $"{problem}. 'spm backup verify {Shell.Word(directory)}' shows which; they do not count towards --keep."));
 
     void Fail(string what, Exception why) =>
         failures.Add(new Refusal((why as Refusal)?.Code ?? RefusalCode.Unavailable, $"{what}: {why.Message}"));

@@ -86,7 +86,8 @@ static class BackupDirectoryVerbs
         pruned.AddRange(deleted.Select(one => entries[one.File]).Reverse());
         if (damage is not null)
         {
-            throw Refusal.Damaged($"{damage}. Damaged backups do not count towards --keep; 'spm backup verify {path}' lists them.");
+            throw Refusal.Damaged($"{damage}. Damaged backups do not count towards --keep; "
+                + $"'spm backup verify {Shell.Word(path)}' lists them.");
         }
     }
 

@@ -148,7 +148,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     }
 
     static void NotePrevious(string volume) =>
-        Note($"the previous content is kept until you run: spm volume delete --with-snapshots {volume}");
+        Note($"the previous content is kept until you run: spm volume delete --with-snapshots {Shell.Word(volume)}");
 
     async Task<VolumeReply> ImportAsync(RestoreTarget target, CreateVolumeRequest request)
     {

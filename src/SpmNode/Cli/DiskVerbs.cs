@@ -78,7 +78,8 @@ static class DiskVerbs
         {
             var (called, below) = (parsed.GetValue(name)!, DomainRoute.Current?.OriginVolume ?? parsed.GetValue(template));
             var bytes = size(parsed) is { } typed ? Sizes.Parse(typed)
-                : below is null ? throw Refusal.Invalid($"specify --template, or a size as in 'spm disk create {called} 20G'.") : 0;
+                : below is null ? throw Refusal.Invalid("specify --template, or a size as in "
+                    + $"'spm disk create {Shell.Word(called)} 20G'.") : 0;
             if (below is not null)
             {
                 await using var pool = call.Open(writes: true);
@@ -95,7 +96,8 @@ static class DiskVerbs
         return Define(command, async (parsed, call) =>
         {
             var typed = parsed.GetValue(disk)!;
-            var change = Sizes.ParseChange(size(parsed) ?? throw Refusal.Invalid($"specify a size, as in 'spm disk resize {typed} +10G'."));
+            var change = Sizes.ParseChange(size(parsed) ?? throw Refusal.Invalid("specify a size, as in "
+                + $"'spm disk resize {Shell.Word(typed)} +10G'."));
             var present = change.IsIncrement ? (await call.ReadAsync(disks => disks.FindAsync(typed))).VirtualSizeBytes : 0;
             await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present)) { Disk = typed },
                 top => $"disk '{typed}' has {SizeText.Format(top.VirtualSizeBytes)}");

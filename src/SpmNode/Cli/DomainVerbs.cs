@@ -104,7 +104,7 @@ static class DomainVerbs
             if (await FindProtectedAsync(StorageKinds.Find(address)) is { } kept)
             {
                 throw Refusal.Conflict($"the domain was not removed: its disk '{kept.Alias ?? kept.Volume}' is protected. To allow that, "
-                    + $"run 'spm disk unprotect {kept.Volume} --domain {parsed.Location(lun)}'.");
+                    + $"run 'spm disk unprotect {Shell.Word(kept.Volume)} --domain {Shell.Word(parsed.Location(lun))}'.");
             }
             foreach (var left in await StorageKinds.Find(address).RemoveAsync(parsed.GetValue(yes), parsed.GetValue(wait), stop))
             {

@@ -156,7 +156,8 @@ static class LibvirtVerbs
                 if (Stopwatch.GetElapsedTime(began) >= timeout)
                 {
                     throw !isDown ? later : Refusal.Unavailable($"the disks of domain '{domain.Name}' need this host's node, which does "
-                        + $"not respond ({later.TransportError}). Start it with 'systemctl start {owner?.Unit ?? "spm-node"}'. If it is "
+                        + $"not respond ({later.TransportError}). Start it with 'systemctl start {Shell.Word(owner?.Unit ?? "spm-node")}'. "
+                        + "If it is "
                         + "already running, 'systemctl status' on that unit shows what it is waiting for.");
                 }
             }

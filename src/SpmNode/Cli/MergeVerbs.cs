@@ -30,7 +30,7 @@ static class MergeVerbs
         {
             merged = await RunningGuest.TryChangeAsync(url, work with { Disks = [merged.Volume], ExpectedGeneration = null }, asJson, stop)
                 ?? throw Refusal.Conflict(
-                    $"the guest exited between two merges. 'spm volume collapse {merged.Volume}' completes the rest.");
+                    $"the guest exited between two merges. 'spm volume collapse {Shell.Word(merged.Volume)}' completes the rest.");
         }
         return merged;
     }

@@ -47,7 +47,7 @@ static class SnapshotVerbs
         {
             var names = string.Join(", ", snapshots.Select(one => $"{one.Volume} ('{one.Name}')"));
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: its snapshots are kept: {names}. "
-                + $"'spm volume delete --with-snapshots {newest.Volume}' deletes those that no other volume depends on."));
+                + $"'spm volume delete --with-snapshots {Shell.Word(newest.Volume)}' deletes those that no other volume depends on."));
         }
     }
 
@@ -130,7 +130,7 @@ static class SnapshotVerbs
             if (!parsed.GetValue(yes))
             {
                 await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound(
-                    $"the disk has no snapshot '{name}'. 'spm snapshot list {volume}' shows its snapshots.")
+                    $"the disk has no snapshot '{name}'. 'spm snapshot list {Shell.Word(volume)}' shows its snapshots.")
                     : PlainText.Line($"Data written since '{name}' will be "
                         + $"lost{(newer is [] ? "" : $", as will the snapshots {string.Join(", ", newer)}")}."));
                 if (!Output.Confirm())

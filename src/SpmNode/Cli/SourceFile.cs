@@ -49,7 +49,7 @@ static class SourceFile
         }
         if (domain is { } place && !Directory.Exists(place))
         {
-            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {file} --format "
+            throw Refusal.Unsupported($"{place} is a LUN, whose volumes are not files: 'spm volume import {Shell.Word(file)} --format "
                 + $"{(format == "cow" ? "qcow2" : format)}' copies the content.");
         }
     }

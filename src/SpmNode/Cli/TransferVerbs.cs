@@ -106,7 +106,7 @@ static class TransferVerbs
             var reply = new ExportReply(volume, target.Publish(), ImageSource.Word(kind), former);
             Output.Print(parsed.GetValue(json), reply, former is null ? $"exported to {reply.File} as {reply.Format}"
                 : $"{reply.File} contains the differences from {former}. To use a full export of that as its backing file: qemu-img rebase "
-                    + $"-u -b FULL.qcow2 -F qcow2 {reply.File}");
+                    + $"-u -b FULL.qcow2 -F qcow2 {Shell.Word(reply.File)}");
             return 0;
         });
         return command.In(parsed => parsed.GetValue(readOnly) ? DomainScope.Storage : DomainScope.Of(reference)(parsed));

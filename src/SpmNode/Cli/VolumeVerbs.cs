@@ -63,7 +63,8 @@ static class VolumeVerbs
         CompactVerb.Create(),
         Resize(),
         Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.MakeTemplate(),
-            volume => $"{DisplayName(volume)} is a template; 'spm volume create --parent {volume.Volume}' creates a disk from it"),
+            volume => $"{DisplayName(volume)} is a template; 'spm volume create --parent {Shell.Word(volume.Volume)}' "
+                + "creates a disk from it"),
         Change("rename", "Change the alias of a volume.", [newAlias], parsed => new VolumeChange.Rename(parsed.GetValue(newAlias)!),
             volume => $"renamed {volume.Volume} to '{volume.Alias}'"),
         Change("merge", "Merge a volume into its parent and delete it.", [], parsed => new VolumeChange.Merge { Request = Request(parsed) },

@@ -19,7 +19,8 @@ sealed class DiskClone(DiskRunner runner)
             // The content that a restore has replaced is named like a snapshot, but is not in the chain.
             return await CopyAsync(Find(wanted)
                 ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
-                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {disk.Name}'."));
+                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See "
+                    + $"'spm snapshot list {Shell.Word(disk.Name)}'."));
         }
         var top = disk.Top;
         if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
@@ -60,7 +61,8 @@ sealed class DiskClone(DiskRunner runner)
         catch (Exception failed) when (failed is Refusal or WorkCancelledException)
         {
             runner.Progress.Note(
-                $"warning: a temporary snapshot remains: {failed.Message} Delete it with 'spm snapshot delete {name} {snapshot}'.");
+                $"warning: a temporary snapshot remains: {failed.Message} Delete it with "
+                    + $"'spm snapshot delete {Shell.Word(name)} {Shell.Word(snapshot)}'.");
         }
     }
 }

@@ -37,8 +37,9 @@ sealed class DiskCompaction(DiskRunner runner)
         }
         catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
         {
-            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {above.Volume}', or release the "
-                + $"partial copy with 'spm snapshot delete {above.Volume} {Snapshot}'.";
+            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {Shell.Word(above.Volume)}', "
+                + "or release the "
+                + $"partial copy with 'spm snapshot delete {Shell.Word(above.Volume)} {Shell.Word(Snapshot)}'.";
             throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
         }
     }
@@ -54,7 +55,8 @@ sealed class DiskCompaction(DiskRunner runner)
         if (!new TemporarySnapshot(Snapshot).Is(left))
         {
             throw Refusal.Conflict($"disk '{disk.Name}' has a snapshot '{Snapshot}' that is not marked as temporary, and a compaction "
-                + $"needs that name. If you do not need it, run 'spm snapshot delete {top.Volume} {Snapshot}' first.");
+                + $"needs that name. If you do not need it, run 'spm snapshot delete {Shell.Word(top.Volume)} "
+                + $"{Shell.Word(Snapshot)}' first.");
         }
         if (left.Volume == top.Parent)
         {

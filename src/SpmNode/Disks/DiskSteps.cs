@@ -65,7 +65,8 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         // Any other parent would become read-only. On local storage, a name may stand for several versions of a template.
         if (asked.Template is { } name && !await IsLocalAsync() && (await catalog.FindAsync(name)).Role != "template")
         {
-            throw Refusal.Conflict($"'{name}' is not a template. To copy that disk, run 'spm disk clone {name} {request.Alias}'.");
+            throw Refusal.Conflict($"'{name}' is not a template. To copy that disk, run "
+                + $"'spm disk clone {Shell.Word(name)} {Shell.Word(request.Alias)}'.");
         }
         return await AskSpmAsync(request with
         {
@@ -94,7 +95,7 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         if (DiskSummary.HostsOf(top) is [var host, ..])
         {
             throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest, or make "
-                + $"the disk thin with 'spm disk snapshot {asked.Disk}'.");
+                + $"the disk thin with 'spm disk snapshot {Shell.Word(asked.Disk)}'.");
         }
         await pool.AskAsync(new ExtendVolumeRequest(asked.SizeBytes, null, null, null, asked.Request) { Volume = top.Volume });
         return Done(asked.Request, "resize", await pool.AskAsync(new GetVolumeRequest(top.Volume)));

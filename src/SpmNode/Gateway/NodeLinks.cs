@@ -83,7 +83,8 @@ sealed class NodeLinks : IDisposable
         }
         catch (HttpRequestException)
         {
-            throw Refusal.Unavailable($"the node of domain '{domain.Name}' is not running. See 'systemctl status {domain.Unit}'.");
+            throw Refusal.Unavailable($"the node of domain '{domain.Name}' is not running. See "
+                + $"'systemctl status {Shell.Word(domain.Unit)}'.");
         }
     }
 }

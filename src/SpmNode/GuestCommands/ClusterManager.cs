@@ -11,8 +11,8 @@ static class ClusterManager
 
     /// <returns>The manager's command that moves a host's guests; null if no manager runs guests here.</returns>
     public static async Task<string?> StandbyCommandAsync(string host) =>
-        Directory.Exists("/etc/pve/ha") ? $"ha-manager crm-command node-maintenance enable {QemuDisk.Word(host)}"
-        : await ReadConfigurationAsync() is { } cib && GuestsIn(cib).Any() ? $"crm node standby {QemuDisk.Word(host)}" : null;
+        Directory.Exists("/etc/pve/ha") ? $"ha-manager crm-command node-maintenance enable {Shell.Word(host)}"
+        : await ReadConfigurationAsync() is { } cib && GuestsIn(cib).Any() ? $"crm node standby {Shell.Word(host)}" : null;
 
     /// <returns>Null if Pacemaker is not running, or this user may not query it.</returns>
     public static async Task<XElement?> ReadConfigurationAsync()
@@ -55,7 +55,8 @@ static class ClusterManager
             var sets = guest.AncestorsAndSelf().Elements("meta_attributes").Concat(cib.Elements("rsc_defaults"));
             if (ValueOf(sets, "failure-timeout")?.Any(digit => digit is >= '1' and <= '9') != true)
             {
-                problems.Add($"a refused start of '{id}' is never repeated. Run 'crm_resource -r {id} --meta -p failure-timeout -v 5s'");
+                problems.Add($"a refused start of '{id}' is never repeated. Run "
+                    + $"'crm_resource -r {Shell.Word(id)} --meta -p failure-timeout -v 5s'");
             }
         }
         return problems is [] ? [Finding.Fine(Place, "it repeats refused starts, and leaves fenced hosts off")]

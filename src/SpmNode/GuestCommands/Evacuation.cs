@@ -25,7 +25,7 @@ sealed class Evacuation(List<string> nodes, string transport, bool asJson, Cance
         if (await ClusterManager.StandbyCommandAsync(source) is { } standby)
         {
             throw Refusal.Conflict("a cluster manager runs the guests, and would undo their moves. "
-                + $"Run '{standby}' and 'spm host maintenance {QemuDisk.Word(source)} on' instead.");
+                + $"Run '{standby}' and 'spm host maintenance {Shell.Word(source)} on' instead.");
         }
         List<GuestReply> running = [];
         List<(string Node, DefinitionReply Guest)> registered = [];
@@ -61,7 +61,7 @@ sealed class Evacuation(List<string> nodes, string transport, bool asJson, Cance
         Output.Print(asJson, outcomes, PlainText.Line($"{outcomes.Count - left.Count} of {outcomes.Count} guests moved to '{target}'"));
         return left is [] ? 0 : Failures.Report(
             $"not moved from '{source}': {string.Join(", ", left.Select(one => one.Guest))}. " + (silence is null ? "Fix the causes"
-                : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {QemuDisk.Word(source)}'")
+                : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'")
             + ", and repeat the command.", nameof(RefusalCode.Conflict));
     }
 

@@ -107,7 +107,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             if ((await Virsh.RunAsync($"{kind}-list", uuid, "--name")).Trim().Split('\n') is [{ Length: > 0 } name, ..])
             {
                 throw Refusal.Conflict($"libvirt's {kind}s are not imported, and stay in the old files. Remove them from libvirt "
-                    + $"first: virsh {kind}-delete {QemuDisk.Word(guest.Name)} {QemuDisk.Word(name)} --metadata");
+                    + $"first: virsh {kind}-delete {Shell.Word(guest.Name)} {Shell.Word(name)} --metadata");
             }
         }
     }
@@ -120,7 +120,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         if (isRunning && volume.VirtualSizeBytes != disk.SizeBytes)
         {
             throw Refusal.Unsupported($"{disk.Target} has {disk.SizeBytes} bytes, which the pool rounds up to {volume.VirtualSizeBytes}. "
-                + $"Shut the guest down, or run 'virsh blockresize {uuid} {disk.Target} {volume.VirtualSizeBytes}B' first.");
+                + $"Shut the guest down, or run 'virsh blockresize {uuid} {Shell.Word(disk.Target)} {volume.VirtualSizeBytes}B' first.");
         }
         // R46: allocated now, so that a disk that does not fit is refused instead of taking the guests' reserve.
         if (disk.NeededBytes > volume.AllocatedBytes && (await node.AskAsync(new GetDomainRequest())).Kind == "block")

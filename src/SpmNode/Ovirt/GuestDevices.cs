@@ -52,7 +52,7 @@ sealed class GuestDevices(VmReview review, TargetHost host, bool isQ35)
         if ((network == "" ? ("ethernet", "") : host.Connect(network)) is not var (type, source))
         {
             review.Problems.Add($"this host has no bridge or libvirt network '{network}'. "
-                + $"Create it, or add --network {QemuDisk.Word(network)}=BRIDGE");
+                + $"Create it, or add --network {Shell.Word(network)}=BRIDGE");
             return null;
         }
         review.Notes.AddRange(type == "bridge" && !host.Bridges.Contains(source) ? [$"it starts only once bridge '{source}' exists"] : []);

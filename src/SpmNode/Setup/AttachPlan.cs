@@ -30,7 +30,8 @@ sealed class AttachPlan(
 
     /// <summary>The command for the other hosts; null for local storage.</summary>
     public string? Next => LocalDomain.Is(kind.Name) ? null
-        : $"spm domain attach {choice.Name} --domain {options.Lun}{(choice.Port is { } port ? $" --port {port}" : "")}";
+        : $"spm domain attach {Shell.Word(choice.Name)} --domain {Shell.Word(options.Lun)}"
+            + (choice.Port is { } port ? $" --port {port}" : "");
 
     public IReadOnlyList<string[]> Rows =>
     [

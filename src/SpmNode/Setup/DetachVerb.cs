@@ -42,7 +42,7 @@ static class DetachVerb
         if (status is { Active: [var first, ..] active })
         {
             throw Refusal.Conflict($"domain '{domain.Name}' has active volumes on this host ({active.Count}, such as {first.Volume}). "
-                + $"Stop or migrate their guests, or move the disks with 'spm domain drain {domain.Name}'.");
+                + $"Stop or migrate their guests, or move the disks with 'spm domain drain {Shell.Word(domain.Name)}'.");
         }
         if (status is not { LeaseMarginSeconds: > 0 } && !force)
         {

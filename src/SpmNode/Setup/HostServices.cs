@@ -31,7 +31,7 @@ sealed class HostServices
     /// <summary>Enables and starts a domain's node and waits for it to join. Without systemd, only lists the step.</summary>
     public void Start(HostDomain domain)
     {
-        Run(domain.Unit, ["enable", "--now"], $"Start: spm node --config {domain.File}");
+        Run(domain.Unit, ["enable", "--now"], $"Start: spm node --config {Shell.Word(domain.File)}");
         if (HasUnits)
         {
             NodeUnit.AwaitJoin(domain.Unit);
@@ -39,7 +39,8 @@ sealed class HostServices
     }
 
     /// <summary>Starts a node without waiting for it to join, because other hosts need the gateway in the meantime.</summary>
-    public void Resume(HostDomain domain) => Run(domain.Unit, ["start", "--no-block"], $"Start: spm node --config {domain.File}");
+    public void Resume(HostDomain domain) => Run(domain.Unit, ["start", "--no-block"], "Start: "
+        + $"spm node --config {Shell.Word(domain.File)}");
 
     public void Stop(HostDomain domain) => Run(domain.Unit, ["stop"], $"Stop the node of '{domain.Name}'");
 
@@ -47,7 +48,7 @@ sealed class HostServices
     {
         if (HasUnits)
         {
-            Console.Error.WriteLine($"spm: systemctl {string.Join(' ', command)} {unit}");
+            Console.Error.WriteLine($"spm: systemctl {string.Join(' ', command)} {Shell.Word(unit)}");
             NodeUnit.Control(unit, command);
         }
         else if (byHand is not null)

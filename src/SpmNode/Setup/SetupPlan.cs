@@ -36,7 +36,7 @@ sealed record SetupPlan(
     ];
 
     /// <summary>The command that starts a node with these settings.</summary>
-    public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Choice.Config}")}";
+    public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Shell.Word(Choice.Config)}")}";
 
     string Takeover => Choice.IsQuickTakeover
         ? "quick: a silent SPM is deposed within seconds ('--takeover proven' waits until it is proven dead)"
@@ -51,7 +51,7 @@ sealed record SetupPlan(
         {
             throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
         }
-        RefuseExisting(choice.Lun, $"'spm join --domain {choice.Lun}' adds this host to it");
+        RefuseExisting(choice.Lun, $"'spm join --domain {Shell.Word(choice.Lun)}' adds this host to it");
         var host = await kind.PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: true);
         return await OfAsync(choice, host, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
     }

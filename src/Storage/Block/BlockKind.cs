@@ -35,7 +35,8 @@ sealed class BlockKind : IStorageKind
         var where = address.Given;
         if (Directory.Exists(where))
         {
-            throw Refusal.Conflict($"{where} is a directory. 'spm domain create --kind file --domain {where}' creates a file domain there; "
+            throw Refusal.Conflict($"{where} is a directory. 'spm domain create --kind file --domain {Shell.Word(where)}' "
+                + "creates a file domain there; "
                 + "without --kind file the command needs an empty LUN.");
         }
         if (wanted.OneHost)

@@ -36,7 +36,7 @@ static class BtrfsDomain
         }
         if (mount.Options.Contains("ro"))
         {
-            throw Refusal.Conflict($"{path} is mounted read-only: 'mount -o remount,rw {mount.Point}', then try again.");
+            throw Refusal.Conflict($"{path} is mounted read-only: 'mount -o remount,rw {Shell.Word(mount.Point)}', then try again.");
         }
         if (options.Settings.Homes is { } homes && ShareMount.Of(homes).Point == mount.Point)
         {
@@ -46,7 +46,7 @@ static class BtrfsDomain
         var places = new BtrfsPlaces(path);
         if (File.Exists(places.Domain))
         {
-            throw Refusal.Conflict($"{path} already contains a domain. 'spm domain remove --domain {path} --yes' removes it.");
+            throw Refusal.Conflict($"{path} already contains a domain. 'spm domain remove --domain {Shell.Word(path)} --yes' removes it.");
         }
         places.Folders.ToList().ForEach(folder => Directory.CreateDirectory(folder));
         var kept = new KeptVolumes(options.Uuid, options.Kept);
@@ -103,7 +103,7 @@ static class BtrfsDomain
         if (code != 0)
         {
             throw Refusal.Conflict(complaint.Contains("-f", StringComparison.Ordinal)
-                ? $"{device} already contains data. 'wipefs {device}' lists the signatures; --wipe overwrites them."
+                ? $"{device} already contains data. 'wipefs {Shell.Word(device)}' lists the signatures; --wipe overwrites them."
                     : $"cannot create a file system on {device}: {complaint.Trim().ReplaceLineEndings(" ")}");
         }
         await HostTool.RunAsync("mount", "mount", "-t", "btrfs", "-o", "noatime", device, path);

@@ -37,7 +37,7 @@ sealed class BtrfsStore : ILocalStore
 
     public string Place => places.Root;
 
-    public string HowToAddDevice => $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {Place}'.";
+    public string HowToAddDevice => $"add devices to a btrfs file system directly: 'btrfs device add DEVICE {Shell.Word(Place)}'.";
 
     public string KeptFolder => kept.Folder;
 
@@ -206,7 +206,7 @@ sealed class BtrfsStore : ILocalStore
         string[] warnings = isMetadataNearlyFull && LacksUnallocatedSpace()
             ? [$"{places.Root} has used {SizeText.Format(used)} of {SizeText.Format(total)} for metadata and cannot allocate more, "
                 + $"although {SizeText.Format(drive.AvailableFreeSpace)} is free for data: run 'btrfs balance start -dusage=20 "
-                + $"{places.Root}' before it fills up. If the balance runs out of space, delete volumes first"] : [];
+                + $"{Shell.Word(places.Root)}' before it fills up. If the balance runs out of space, delete volumes first"] : [];
         return new StoreSpace(drive.TotalSize, drive.AvailableFreeSpace, warnings);
     });
 

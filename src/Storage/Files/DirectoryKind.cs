@@ -46,7 +46,7 @@ sealed class DirectoryKind : IStorageKind
         {
             [var only] => new DirectoryPlace(only),
             [] => throw Refusal.NotFound($"{path} contains no storage domain. If it is a share, check that it is mounted. 'spm domain "
-                + $"create --kind file --domain {path}' creates a new domain there."),
+                + $"create --kind file --domain {Shell.Word(path)}' creates a new domain there."),
             _ => throw Refusal.Invalid($"{path} contains {below.Length} storage domains. Specify one of them: {string.Join(", ", below)}."),
         };
     }

@@ -79,7 +79,8 @@ sealed class FileDomain : IControlArea
         {
             throw Refusal.Conflict(
                 $"{share.Path}: domain {storage.Uuid} has no {DomainFiles.Settings}: it was created by oVirt and is not adopted yet. "
-                    + $"It can be read; 'spm domain adopt --domain {share.Path}' shows what must be added before it can be served.");
+                    + $"It can be read; 'spm domain adopt --domain {Shell.Word(share.Path)}' "
+                    + "shows what must be added before it can be served.");
         }
         if (!readOnly)
         {

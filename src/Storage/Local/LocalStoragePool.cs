@@ -343,7 +343,8 @@ sealed class LocalStoragePool : IWorkingPool
             var writer = former.Use switch { VolumeUse.Write => "active for writing", VolumeUse.None when await store.FindUserAsync(former) is { } user => $"in use by {user}", _ => null };
             return writer is null ? (former, kept)
                 : throw Refusal.Conflict($"{LocalDescription.Called(former.Notes)} is {writer}, so it is not a stable earlier state. "
-                    + $"Deactivate it, or create a volume from it and specify that one: 'spm volume create --parent {former.Name}'.");
+                    + "Deactivate it, or create a volume from it and specify that one: "
+                    + $"'spm volume create --parent {Shell.Word(former.Name)}'.");
         }
         catch
         {

@@ -47,7 +47,7 @@ sealed class GroupReader : IDisposable
             await FindDevicesAsync();
             return await TryReadAsync()
                 ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "
-                    + $"Run 'vgck {Name}' for lvm2's diagnosis.");
+                    + $"Run 'vgck {Shell.Word(Name)}' for lvm2's diagnosis.");
         }
         finally
         {
@@ -84,12 +84,13 @@ sealed class GroupReader : IDisposable
         string Of(string field) => rows.Select(row => row.GetProperty(field).GetString()).FirstOrDefault(text => !string.IsNullOrEmpty(text)) ?? "";
         if (Of("vg_exported").Length > 0)
         {
-            throw Refusal.Conflict($"volume group {Name} is exported: import it on this host with 'vgimport {Name}'.");
+            throw Refusal.Conflict($"volume group {Name} is exported: import it on this host with 'vgimport {Shell.Word(Name)}'.");
         }
         if (Of("vg_partial").Length > 0)
         {
             throw Refusal.Conflict(
-                $"volume group {Name} is partial: one of its devices is missing. Connect it, or run 'vgreduce --removemissing {Name}'.");
+                $"volume group {Name} is partial: one of its devices is missing. Connect it, or run "
+                    + $"'vgreduce --removemissing {Shell.Word(Name)}'.");
         }
         if (Of("vg_lock_type") is { Length: > 0 } and not "none" and var type)
         {

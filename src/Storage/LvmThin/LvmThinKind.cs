@@ -24,7 +24,7 @@ sealed class LvmThinKind : IStorageKind
         if (address.Devices is not [var device])
         {
             throw Refusal.Invalid($"specify exactly one --device, which becomes the volume group {group}; 'vgextend' adds more. "
-                + $"To create a domain in an existing group, run 'spm domain adopt --domain {address.Given}'.");
+                + $"To create a domain in an existing group, run 'spm domain adopt --domain {Shell.Word(address.Given)}'.");
         }
         await ThinDomain.CreateAsync(group, new ThinDomain.Options(wanted.Uuid, settings, device, wanted.Wipe));
         return await new ThinPlace(group).Open().AskAsync(new GetDomainRequest());

@@ -33,7 +33,7 @@ sealed class ThinCreation(ThinStore store)
         if (origin.Notes.IsLinked)
         {
             throw Refusal.Conflict($"{what}: it still reads from its template, which a snapshot cannot do. "
-                + $"Make it independent first with 'spm volume collapse {from.Name}'.");
+                + $"Make it independent first with 'spm volume collapse {Shell.Word(from.Name)}'.");
         }
         if (!origin.IsThin)
         {

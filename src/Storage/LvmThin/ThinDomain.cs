@@ -23,7 +23,8 @@ static class ThinDomain
         var lvm = new Lvm();
         if ((await HostTool.CaptureAsync("lvm2", "vgs", name)).ExitCode == 0)
         {
-            throw Refusal.Conflict($"volume group {name} already exists: 'spm domain adopt --domain vg:{name} --pool-size SIZE' creates a "
+            throw Refusal.Conflict($"volume group {name} already exists: 'spm domain adopt --domain vg:{Shell.Word(name)} "
+                + "--pool-size SIZE' creates a "
                 + "domain alongside its contents; or choose another name.");
         }
         await PrepareAsync(options.Device, options.Wipe);
@@ -65,7 +66,8 @@ static class ThinDomain
                 + "such as 100G.")) + extent - 1) / extent * extent;
         return limit > group.FreeExtents * extent
             ? throw Refusal.NoSpace($"vg:{name} has {SizeText.Format(group.FreeExtents * extent)} free, "
-                + $"but --pool-size is {SizeText.Format(limit)}. Specify a smaller size, or add a device with 'vgextend {name} DEVICE'.")
+                + $"but --pool-size is {SizeText.Format(limit)}. Specify a smaller size, or add a device with "
+                + $"'vgextend {Shell.Word(name)} DEVICE'.")
             : new ThinAdoption(group, Guid.NewGuid(), NewThinPool.In(group, limit), limit, IsDone: false);
     }
 
@@ -94,7 +96,7 @@ static class ThinDomain
         {
             throw Refusal.Conflict($"vg:{name}: cannot release the domain: lvm2 alone would return zeros where volume "
                 + $"{LocalDescription.Called(linked.Notes)} reads from its template. Make it independent first with 'spm volume collapse "
-                + $"{linked.Name}'.");
+                + $"{Shell.Word(linked.Name)}'.");
         }
         if (!yes)
         {
@@ -199,7 +201,8 @@ static class ThinDomain
         var (code, owner, _) = await HostTool.CaptureAsync("lvm2", "pvs", "--noheadings", "-o", "vg_name", device);
         if (code == 0 && owner.Trim() is { Length: > 0 } other)
         {
-            throw Refusal.Conflict($"{device} belongs to volume group {other}. 'spm domain adopt --domain vg:{other} --pool-size SIZE' "
+            throw Refusal.Conflict($"{device} belongs to volume group {other}. 'spm domain adopt --domain vg:{Shell.Word(other)} "
+                + "--pool-size SIZE' "
                 + "creates a domain alongside its contents; 'vgreduce' removes the device from the group.");
         }
         DeviceOpening.RefuseUsed(device);

@@ -44,7 +44,7 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
     {
         // The table looks like "254:3 7": the pool device and the volume's thin device id.
         var id = store.Kernel.StatusOf(group.MapOf(volume.Logical)) is var (_, table, _) && table.Split(' ') is [_, var number, ..] ? number
-            : throw Refusal.Unavailable($"{store.NameOf(volume)} is not active: run 'lvchange -ay {store.NameOf(volume)}'.");
+            : throw Refusal.Unavailable($"{store.NameOf(volume)} is not active: run 'lvchange -ay {Shell.Word(store.NameOf(volume))}'.");
         return Parse(await HostTool.RunAsync("thin-provisioning-tools", "thin_dump", "-m", "--dev-id", id, $"/dev/mapper/{Map}_tmeta"), chunkBytes);
     }
 

@@ -44,7 +44,7 @@ sealed record ThinGroup(VolumeGroup Group, Guid Domain, LogicalVolume Pool, IRea
         }
         var pool = group.LogicalVolumes.FirstOrDefault(volume => volume.Tags.Contains(ThinTags.Pool + domain))
             ?? throw Refusal.Damaged($"vg:{group.Name} has no thin pool with the tag {ThinTags.Pool}{domain}: "
-                + $"the pool or its tag was removed. 'vgcfgrestore --list {group.Name}' lists earlier versions of the group.");
+                + $"the pool or its tag was removed. 'vgcfgrestore --list {Shell.Word(group.Name)}' lists earlier versions of the group.");
         return new ThinGroup(group, domain, pool, [.. group.LogicalVolumes.Select(ThinVolume.Of).OfType<ThinVolume>()]);
     }
 

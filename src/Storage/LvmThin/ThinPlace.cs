@@ -17,7 +17,8 @@ sealed class ThinPlace(string group) : LocalPlace
         if (!active.ReadOnly)
         {
             await Console.Error.WriteLineAsync($"spm: the thin pool of {Path} grows only while a node is running. Without one, a "
-                + $"guest that fills it blocks for a minute, and then its writes fail. Start a node: 'spm node --domain {Path}'.");
+                + "guest that fills it blocks for a minute, and then its writes fail. Start a node: "
+                + $"'spm node --domain {Shell.Word(Path)}'.");
         }
         return active;
     }
@@ -34,7 +35,7 @@ sealed class ThinPlace(string group) : LocalPlace
     public override async Task<string> ReleaseAsync(Release release, CancellationToken stop)
     {
         await ThinDomain.ReleaseAsync(group, release.Yes, TemplateServing.Servers, stop);
-        return $"{Path} is no longer a domain. 'spm domain adopt --domain {Path} --yes' finds its volumes again.";
+        return $"{Path} is no longer a domain. 'spm domain adopt --domain {Shell.Word(Path)} --yes' finds its volumes again.";
     }
 
     public override async Task<IEnumerable<string>> RemoveAsync(bool yes, bool wait, CancellationToken stop) =>

@@ -39,7 +39,7 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
         var group = await readGroup();
         var state = StateOf(group)
             ?? throw Refusal.Unavailable($"{what}: the pool {group.Group.Name}/{group.Pool.Name} is not active. "
-                + $"'lvchange -ay {group.Group.Name}/{group.Pool.Name}' reports why.");
+                + $"'lvchange -ay {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}' reports why.");
         if (Broken(group, state) is { } problem)
         {
             throw Refusal.Conflict($"{what}: {problem}.");
@@ -76,19 +76,20 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
     public IReadOnlyList<string> Warnings(ThinGroup group, PoolState? state)
     {
         var (name, pool) = (group.Group.Name, $"{group.Group.Name}/{group.Pool.Name}");
-        return state is null ? [$"the pool {pool} is not active: 'lvchange -ay {pool}' reports why"]
+        return state is null ? [$"the pool {pool} is not active: 'lvchange -ay {Shell.Word(pool)}' reports why"]
             : Broken(group, state) is { } problem ? [problem]
             : failure is { } why ? [$"the pool {pool} cannot grow, and guest writes will fail once it is full: {why}"]
             : IsLow(state) && group.FreeBytes == 0 ? [$"the metadata of pool {pool} uses {SizeText.Format(state.UsedMetadata)} of "
                 + $"{SizeText.Format(state.MetadataBytes)}, and volume group {name} has no space left to extend it: "
-                + $"run 'vgextend {name} DEVICE', or delete volumes"]
+                + $"run 'vgextend {Shell.Word(name)} DEVICE', or delete volumes"]
             : [];
     }
 
     static string? Broken(ThinGroup group, PoolState state) => !state.NeedsCheck && state.IsWritable ? null
         : "the kernel no longer writes the metadata of pool "
             + $"{group.Group.Name}/{group.Pool.Name}{(state.NeedsCheck ? " (needs_check)" : "")}. Stop everything that uses its volumes, "
-            + $"run 'lvchange -an {group.Group.Name}/{group.Pool.Name}', then 'lvconvert --repair {group.Group.Name}/{group.Pool.Name}'";
+            + $"run 'lvchange -an {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}', then "
+            + $"'lvconvert --repair {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}'";
 
     static bool IsLow(PoolState state) => state.UsedMetadata * 100 >= state.MetadataBytes * MetadataPercent;
 

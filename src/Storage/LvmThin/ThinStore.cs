@@ -37,7 +37,8 @@ class ThinStore : ILocalStore
 
     public string Place => $"vg:{reader.Name}";
 
-    public string HowToAddDevice => $"add devices to the volume group directly: 'vgextend {Place[ThinPlace.Prefix.Length..]} DEVICE'.";
+    public string HowToAddDevice => $"add devices to the volume group directly: 'vgextend {Shell.Word(Place[ThinPlace.Prefix.Length..])} "
+        + "DEVICE'.";
 
     public string KeptFolder => kept.Folder;
 
@@ -328,7 +329,7 @@ class ThinStore : ILocalStore
             Use = uses.Of(volume.Notes.Uuid),
             Problem = map is { Status: "Fail" } ? "the kernel cannot use its pool"
                 : map is null && kernel is not null && !isHeld && volume.IsThin
-                ? $"it is not mapped: 'lvchange -ay {NameOf(volume)}' reports why" : null,
+                ? $"it is not mapped: 'lvchange -ay {Shell.Word(NameOf(volume))}' reports why" : null,
         };
     }
 
@@ -346,6 +347,7 @@ class ThinStore : ILocalStore
     }
 
     static async Task<ThinGroup> DomainOf(GroupReader reader) => ThinGroup.Of(await reader.ReadAsync())
-        ?? throw Refusal.NotFound($"vg:{reader.Name} has no domain. 'spm domain adopt --domain vg:{reader.Name} --pool-size SIZE' creates "
+        ?? throw Refusal.NotFound($"vg:{reader.Name} has no domain. 'spm domain adopt --domain vg:{Shell.Word(reader.Name)} "
+            + "--pool-size SIZE' creates "
             + "one alongside its contents.");
 }

@@ -43,7 +43,7 @@ static class BackingRecord
 
     /// <summary>The tools take the chain from the record, so a copy is always possible.</summary>
     public static string Advice(Guid volume) =>
-        $"Copy the disk as the pool records it with 'spm volume create --from {volume}', or restore it from a backup";
+        $"Copy the disk as the pool records it with 'spm volume create --from {Shell.Word(volume)}', or restore it from a backup";
 
     static bool IsMerging(VolumeInfo volume, VolumeInfo parent, VolumeInfo? next) => volume.Mark?.Kind == LiveKind.Pull
         || parent.Mark?.Kind == LiveKind.Commit || next?.Tags.PartOf == parent.Uuid || next?.Slot?.Legality == VolumeLegality.Illegal;

@@ -45,7 +45,8 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             catch (Refusal refused)
             {
                 throw new Refusal(refused.Code, $"volume {top.Name} was deleted, but the deletion of its snapshots stopped: "
-                    + $"{refused.Message} Continue with 'spm volume delete --with-snapshots {snapshot.Name}'.") { Reason = refused.Reason };
+                    + $"{refused.Message} Continue with "
+                    + $"'spm volume delete --with-snapshots {Shell.Word(snapshot.Name)}'.") { Reason = refused.Reason };
             }
         }
         return total;

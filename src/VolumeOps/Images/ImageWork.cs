@@ -197,7 +197,7 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
         {
             throw Refusal.Conflict(
                 $"volume {volume} {what}: its updated metadata would not fit in its slot ({Explanation.Of(error, "")}). " +
-                $"Give it a shorter name with 'spm volume rename {volume} NAME', then try again. Nothing was changed.");
+                $"Give it a shorter name with 'spm volume rename {Shell.Word(volume)} NAME', then try again. Nothing was changed.");
         }
     }
 

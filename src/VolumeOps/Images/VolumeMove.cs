@@ -149,7 +149,8 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         {
             throw Refusal.Conflict($"the copy {volume} of an interrupted move may be outdated, and stays unusable: the source domain has "
                 + "no record that this move removed the original. If the disk exists elsewhere, delete the copy in the target domain with "
-                + $"'spm volume delete --with-snapshots {volume}'. To use it anyway, run 'spm volume set {volume} --legality legal' "
+                + $"'spm volume delete --with-snapshots {Shell.Word(volume)}'. To use it anyway, run "
+                + $"'spm volume set {Shell.Word(volume)} --legality legal' "
                 + "there, and repeat the move.");
         }
     }

@@ -145,7 +145,8 @@ sealed class LiveOperations
     {
         if (await FindUsedAsync(operation) is { } used)
         {
-            throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {used.Name}' shows which one.");
+            throw Refusal.Conflict($"volume {used.Name} is still active on a host. 'spm volume info {Shell.Word(used.Name)}' shows "
+                + "which one.");
         }
         await conclusion.EndAsync(operation, LiveEnding.Abandoned);
         log.Info($"operation {operation:x16} was interrupted and has been resolved according to its commit decision");

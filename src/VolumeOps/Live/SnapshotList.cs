@@ -49,7 +49,8 @@ static class SnapshotList
         return Pairs(chain).Where(pair => wanted is not null && Matches(pair.Lower)).ToList() switch
         {
             [var only] => only,
-            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list {disk}' shows its snapshots."),
+            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list {Shell.Word(disk)}' shows its "
+                + "snapshots."),
             _ => throw Refusal.Invalid(
                 $"several snapshots of disk '{disk}' are named '{wanted}'. Specify one by its uuid, as shown by 'spm snapshot list'."),
         };
@@ -89,7 +90,7 @@ static class SnapshotList
         return disk.Slot!.Role == VolumeRole.Shared
             ? throw Refusal.Conflict(
                 $"volume {disk.Name} {what}: it is a template and never changes. " +
-                $"Create a disk from it with 'spm volume create --parent {disk.Name}'.")
+                $"Create a disk from it with 'spm volume create --parent {Shell.Word(disk.Name)}'.")
             : ImageChain.ChildrenOf(disk.Uuid, all) is [var child, ..]
             ? throw Refusal.Conflict(
                 $"volume {disk.Name} {what}: it is the parent of {child.Name} and does not change. " +

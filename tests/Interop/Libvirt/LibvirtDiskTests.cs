@@ -76,7 +76,7 @@ public sealed class LibvirtDiskTests
         foreach (var (driver, cause) in new[] { ("type='raw'", "the volume is qcow2"), ("type='qcow2' cache='unsafe'", "cache='unsafe'") })
         {
             await DefineAsync(b, Disk(path, driver));
-            await b.RefusedAsync("virsh start other", cause, "spm guest attach other 'my data'");
+            await b.RefusedAsync("virsh start other", cause, @"spm guest attach other my\ data");
         }
         await b.DoAsync("spm guest attach other 'my data'; virsh start other; virsh detach-disk other sda --persistent");
         await pool.ActiveOnlyOnAsync(a);

@@ -1,9 +1,12 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
+using OvirtSpm.Contracts;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
-public sealed class MessageTests
+public sealed partial class MessageTests
 {
     static readonly Assembly[] Ours =
     [
@@ -22,6 +25,37 @@ public sealed class MessageTests
         var raw = printed.SelectMany(MayBe).Where(PrintsItsFields).Select(type => type.FullName).Distinct().Order().ToList();
         Assert.True(raw.Count == 0, $"Give these a ToString for people, or print what they have:\n{string.Join('\n', raw)}");
     }
+
+    [Fact]
+    public void Each_name_in_an_advised_command_is_quoted()
+    {
+        // These cannot reach the quoting function, or advise nothing that a user has named.
+        string[] exempt = ["/Formats/", "/Monitor/", "/Tools/", "/Manual/", "/obj/"];
+        var unquoted = Directory.EnumerateFiles(Clone.At("src"), "*.cs", SearchOption.AllDirectories)
+            .Where(file => !exempt.Any(Path.GetRelativePath(Clone.At(""), file).Contains))
+            .SelectMany(file => Command().Matches(File.ReadAllText(file)).SelectMany(command => command.Groups["value"].Captures)
+                .Where(value => !Harmless().IsMatch(value.Value)).Select(value => $"{file}: {value}")).ToList();
+        Assert.True(unquoted.Count == 0, $"Pass these through Shell.Word:\n{string.Join('\n', unquoted)}");
+    }
+
+    [Theory]
+    [InlineData("db-1")]
+    [InlineData("")]
+    [InlineData("db;echo two")]
+    [InlineData("$(echo a) `echo b` $HOME ~ * #")]
+    [InlineData("it's \"x\" \\ | & > < {a,b} диск")]
+    public async Task A_shell_reads_a_quoted_name_as_that_name(string name) =>
+        Assert.Equal($"[{name}]", (await HostTool.RunAsync("bash", "bash", "-c", $"printf '[%s]' {Shell.Word(name)}")).Trim());
+
+    /// <summary>A command after an opening quote or a colon, which may continue in the next string literal.</summary>
+    [GeneratedRegex("""(?<!///.*)(?:'|: )(?:spm|virsh|systemctl|qemu-img|chown|chmod|u?mount|rm|mv|(?:lv|vg|pv)[a-z]+) """
+        + """(?:\{(?<value>(?:[^{}"]|"[^"]*")*)\}|"\s*\+\s*\$?"|[^'"{\n])*""")]
+    private static partial Regex Command();
+
+    /// <summary>A quoted word, a part of the command itself, a number or a UUID.</summary>
+    [GeneratedRegex(@"^(Shell\.Word\(.*|string\.Join\(.*|\(.*|(\w+\.)*Word|word|kind|noun|format|command\.Name|(volume|top)\.Name"
+        + @"|[\w.]*(Id|Task|Uuid|uuid|Bytes))$", RegexOptions.Singleline)]
+    private static partial Regex Harmless();
 
     /// <summary>What any interpolated string takes: for each type the compiler calls another instance of the same generic method.</summary>
     static IEnumerable<Type> Printed(Assembly assembly)

@@ -128,7 +128,7 @@ sealed class VolumeActivator
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
             {
                 throw Refusal.Blocked($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that "
-                    + $"is done. If that host is dead, run 'spm host confirm-dead {worker.Host}'.", SlotUser.Fenceable(others));
+                    + $"is done. If that host is dead, run 'spm host confirm-dead {Shell.Word(worker.Host)}'.", SlotUser.Fenceable(others));
             }
             if (!readOnly && others is [var other, ..])
             {

@@ -81,7 +81,8 @@ static class DomainCheck
             var used = (await MetadataReader.ReadAsync([area])).Copies.Where(copy => copy.State is not CopyState.Ignored).ToList();
             findings.Add(used.Count == 0
                 ? new(true, "device", $"{area.Name}: {pv.SectionName} ({pv.Uuid}), its metadata areas ignored")
-                : new(false, "device", $"{area.Name}: {used[0].Describe()}, but only the areas of the first device are kept up to date: pvchange --metadataignore y {area.Name}"));
+                : new(false, "device", $"{area.Name}: {used[0].Describe()}, but only the areas of the first device are kept up to date: "
+                    + $"pvchange --metadataignore y {Shell.Word(area.Name)}"));
         }
     }
 

@@ -56,7 +56,7 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
         {
             throw Refusal.Invalid(
                 $"the slot of volume {volume} was not written: {Explanation.Of(error, "")}. " +
-                $"Give the volume a shorter name with 'spm volume rename {volume} NAME'.");
+                $"Give the volume a shorter name with 'spm volume rename {Shell.Word(volume)} NAME'.");
         }
         SlotRecord.For(slot, volume, domain, next, head.AsSpan(0, SlotGeometry.TextBytes)).Format(head.AsSpan(SlotRecord.OffsetBytes, SlotRecord.SizeBytes));
         if (area.SectorSize == SlotGeometry.TextBytes)

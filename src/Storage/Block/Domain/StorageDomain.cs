@@ -120,7 +120,7 @@ class StorageDomain : IHostIds, IExtentSpace
         return read.Group ?? throw Refusal.Damaged(
             $"{lun.Path}: no volume group can be read. " +
             $"{(read.Copies.Count == 0 ? "No LVM2 label points to a metadata copy" : string.Join("; ", read.Copies))}. " +
-            $"If it held a domain, 'spm domain repair --domain {lun.Path}' shows what can be recovered.");
+            $"If it held a domain, 'spm domain repair --domain {Shell.Word(lun.Path)}' shows what can be recovered.");
     }
 
     /// <exception cref="Refusal">The group is not a usable storage domain, or its tags are invalid.</exception>

@@ -73,8 +73,8 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
                 && (await NewPhysicalVolume.ReadLabelAsync(device))?.PvUuid != pv.Uuid)
             {
                 warnings.Add(new(WarningReply.Bad, $"the LVM label of {device.Name} has been erased or overwritten: a node that restarts "
-                    + $"cannot open the device. Run 'spm domain repair --domain {domain.Path}"
-                    + $"{(pv.Index == 0 ? "" : $" --device {device.Name}")}'"));
+                    + $"cannot open the device. Run 'spm domain repair --domain {Shell.Word(domain.Path)}"
+                    + $"{(pv.Index == 0 ? "" : $" --device {Shell.Word(device.Name)}")}'"));
             }
         }
         return [.. warnings];

@@ -68,7 +68,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         if (!Paths().Any(one => Path.GetFullPath(one) == wanted) && new LunByWwid().NameOf(wanted) is null)
         {
             throw Refusal.Conflict(
-                $"{path} has no WWID and is not one of the devices configured on this host. Start its node with --device {path}.");
+                $"{path} has no WWID and is not one of the devices configured on this host. "
+                    + $"Start its node with --device {Shell.Word(path)}.");
         }
         foreach (var other in used.Keys.Where(other => other != wanted).Append(first))
         {

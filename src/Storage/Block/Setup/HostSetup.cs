@@ -86,7 +86,7 @@ static partial class HostSetup
             if (isListedByUuid || isListedByName)
             {
                 throw Refusal.Conflict($"{lun.Path} is in lvm2's devices file, so lvm2 opens it regardless of any filter. Remove it: "
-                    + $"lvmdevices --deldev {lun.Path}");
+                    + $"lvmdevices --deldev {Shell.Word(lun.Path)}");
             }
         }
     }
@@ -102,7 +102,8 @@ static partial class HostSetup
             ?? (BuiltIn().Match(Encoding.Latin1.GetString(text)) is { Success: true } shown ? shown.Groups[1].Value : null);
         return setting is null
             ? throw Refusal.Conflict("this host has a devices file, but lvm.conf does not specify whether lvm2 uses it. "
-                + $"Set {Name} = 1 or 0 in lvm.conf ('lvmconfig --typeconfig full {Name}' shows the current value), then try again.")
+                + $"Set {Name} = 1 or 0 in lvm.conf ('lvmconfig --typeconfig full {Shell.Word(Name)}' shows the current value), "
+                + "then try again.")
             : setting != "0";
     }
 

@@ -19,7 +19,7 @@ static class LunPreparation
         return lun.Holds is not { } there
             ? await PlanAsync(lun.Path, [lun.Path], sectorSize, [["LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, empty"]])
             : throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
-                + $"{lun.Path}' or 'spm domain attach' without --create adds this host to it. To overwrite its content, run "
+                + $"{Shell.Word(lun.Path)}' or 'spm domain attach' without --create adds this host to it. To overwrite its content, run "
                 + "'spm domain create --wipe' first.");
     }
 

@@ -38,7 +38,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             if (power?.Covers(record) != true)
             {
                 throw Refusal.NotFound($"the SPM, '{membership.Identity.Name}', has no fence agent for {host}. Configure one on every "
-                    + $"host, or power that host off yourself and run 'spm host confirm-dead {host.Name}'.");
+                    + $"host, or power that host off yourself and run 'spm host confirm-dead {Shell.Word(host.Name)}'.");
             }
             if (!request.Force)
             {
@@ -58,7 +58,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         : term.Worker.SubmitAsync($"confirm host id {host} dead", draft => draft.ChangeVgTags(AttemptTags(draft.Tags, host), []));
 
     static string Advice(int host) => "See 'spm events --kind fence-failed', and check that the agent has left no other machine off. "
-        + $"Then correct the agent and run 'spm host fence {host}', or power the host off and run 'spm host confirm-dead {host}'";
+        + $"Then correct the agent and run 'spm host fence {Shell.Word(host)}', or power the host off and run "
+        + $"'spm host confirm-dead {Shell.Word(host)}'";
 
     static string[] AttemptTags(IEnumerable<string> tags, int host) =>
         [.. FenceAttempts.In(tags).Where(tried => tried.Host == host).Select(tried => tried.Tag)];

@@ -114,6 +114,7 @@ internal sealed unsafe class AllowedPaths(string list)
         return status.User == 0 && (status.Mode & 0b000_010_010) == 0
             ? [.. File.ReadLines(list).Select(line => line.Trim()).Where(line => line.StartsWith('/')).Select(line => line.Length > 1 ? line.TrimEnd('/') : line)]
             : throw Refusal.Conflict(
-                $"{list} is not trusted: it must be owned by root and writable only by root ('chown root: {list}; chmod 644 {list}').");
+                $"{list} is not trusted: it must be owned by root and writable only by root ('chown root: {Shell.Word(list)}; "
+                    + $"chmod 644 {Shell.Word(list)}').");
     }
 }

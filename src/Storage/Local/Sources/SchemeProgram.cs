@@ -32,11 +32,11 @@ sealed class SchemeProgram
             if (FileRights.WhyNotRootOnly(path) is { } why)
             {
                 throw Refusal.Conflict($"refusing to run {program}: {path}: {why}. It runs as root, so both the program and its directory "
-                    + $"must be owned by root and writable only by root ('chown root {path}; chmod go-w {path}').");
+                    + $"must be owned by root and writable only by root ('chown root {Shell.Word(path)}; chmod go-w {Shell.Word(path)}').");
             }
         }
         return (File.GetUnixFileMode(program) & UnixFileMode.UserExecute) != 0 ? new SchemeProgram(address, program, clock)
-            : throw Refusal.Conflict($"{program} is not executable: run 'chmod +x {program}'.");
+            : throw Refusal.Conflict($"{program} is not executable: run 'chmod +x {Shell.Word(program)}'.");
     }
 
     /// <returns>A path, or an address that begins with <c>nbd+unix:</c>.</returns>

@@ -34,7 +34,7 @@ sealed class LinkedMaps(DeviceMapper kernel)
     {
         var below = kernel.Find(own) ?? throw new IOException($"another program immediately removed the map of volume {volume}.");
         var number = below.Live is [{ Type: "thin" } line] && line.Parameters.Split(' ') is [_, var id] ? id
-            : throw Refusal.Conflict($"volume {volume} is mapped, but not as a thin volume: see 'dmsetup table {below.Name}'.");
+            : throw Refusal.Conflict($"volume {volume} is mapped, but not as a thin volume: see 'dmsetup table {Shell.Word(below.Name)}'.");
         Ensure(own + Keeper, NameOf(volume) + "-keep", new MapTarget(0, 1, "linear", $"{below.Number} 0"), readOnly: true);
         var poolNumber = kernel.Find(pool)?.Number ?? throw Refusal.Unavailable("the thin pool is not active.");
         Ensure(own + Guest, NameOf(volume), new MapTarget(0, sizeBytes / SectorBytes, "thin", $"{poolNumber} {number} {template}"),

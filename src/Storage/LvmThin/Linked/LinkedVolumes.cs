@@ -243,5 +243,5 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     static VolumeNotes TemplateOf(ThinGroup group, ThinVolume volume) =>
         group.Finished.Select(one => one.Notes).Concat(ThinTags.ParseKnown(group.Pool.Tags)).FirstOrDefault(notes => notes.Uuid == volume.Notes.Origin && notes.From is not null)
             ?? throw Refusal.Damaged($"volume {LocalDescription.Called(volume.Notes)} reads from template {volume.Notes.Origin}, "
-                + $"which is no longer registered: add it again with 'spm template add --uuid {volume.Notes.Origin}'.");
+                + $"which is no longer registered: add it again with 'spm template add --uuid {Shell.Word(volume.Notes.Origin)}'.");
 }

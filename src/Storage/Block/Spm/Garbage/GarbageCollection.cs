@@ -145,7 +145,7 @@ sealed class GarbageCollection(
         if (!map.IsReadable || map.ForeignOwners(self).Any(owner => owner.MachineId != self.MachineId))
         {
             return "left: the entries belong to another host. Run 'spm domain gc' on that host's node, or 'spm host confirm-dead " +
-                $"{host}' if it is powered off";
+                $"{Shell.Word(host)}' if it is powered off";
         }
         if (!membership.TryLockOther(host))
         {

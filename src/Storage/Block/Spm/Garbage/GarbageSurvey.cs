@@ -124,7 +124,7 @@ static class GarbageSurvey
                 yield return new Garbage.Reported(
                     "activation", $"host id {host}",
                     $"its activation map is damaged ({Explanation.Of(map.Parts.First(part => part.Sector is null).Error)}), so every " +
-                    $"volume counts as in use there; if that host is powered off, run 'spm host confirm-dead {host}'");
+                    $"volume counts as in use there; if that host is powered off, run 'spm host confirm-dead {Shell.Word(host)}'");
             }
             else if (!map.IsIdle && OfflineHostIds.IsOffline(host, null))
             {
