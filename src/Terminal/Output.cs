@@ -61,6 +61,8 @@ static class Output
 
     public static void WriteTable(string[] columns, IEnumerable<string[]> rows)
     {
+        // A reply may lack a field that its type requires, and one such record must not break the list.
+        rows = rows.Select(row => Array.ConvertAll(row, cell => cell ?? ""));
         if (CollectedOutput.Current is { } collected)
         {
             collected.Tables.Add((columns, [.. rows]));

@@ -27,6 +27,8 @@ sealed class RequestFields(JsonSerializerOptions options)
             case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
                 CheckItems(value.EnumerateObject().Select(entry => entry.Value), contract.ElementType!, path);
                 break;
+            case (_, JsonValueKind.Number) when type.IsEnum && !(value.TryGetInt32(out var number) && Enum.IsDefined(type, number)):
+                throw Refusal.Invalid($"the field '{path}' has the unknown value {value}.");
         }
     }
 

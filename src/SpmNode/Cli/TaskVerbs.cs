@@ -75,7 +75,7 @@ static class TaskVerbs
             return 0;
         }
         Output.WriteTable(["TASK", "KIND", "VOLUME", "STATE",
-            "PROGRESS"], tasks.Select(one => new[] { one.Task, one.Kind, one.Volume ?? "", one.State, $"{one.Progress:P0}" }));
+            "PROGRESS"], tasks.Select(one => new[] { one.Task, one.Kind, one.Volume, one.State, $"{one.Progress:P0}" }));
         return 0;
     }
 
@@ -89,8 +89,7 @@ static class TaskVerbs
         {
             Output.WriteTable(["", ""],
             [
-                ["task", one.Task], ["kind", one.Kind], ["volume", one.Volume ?? ""],
-                ["state", $"{one.State}, {one.Progress:P0}"],
+                ["task", one.Task], ["kind", one.Kind], ["volume", one.Volume], ["state", $"{one.State}, {one.Progress:P0}"],
                 .. one.Error is null ? Array.Empty<string[]>() : [["error", one.Error]],
                 .. new[] { ("guest", one.Guest?.Name), ("waiting", one.Guest?.Waits ?? one.Details?.Waits), ("remark", one.Guest?.Remark) }
                     .Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),

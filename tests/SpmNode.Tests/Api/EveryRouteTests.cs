@@ -183,6 +183,16 @@ public sealed class EveryRouteTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.OK, (await CallAsync(extend, Role.Member, """{"sizeBytes":1,"hostId":1}""")).Status);
     }
 
+    [Theory]
+    [InlineData("PUT /v1/definition-steps", """{"action":99,"guest":"web"}""")]
+    [InlineData("POST /v1/backups", """{"disks":[null],"succeeded":true}""")]
+    [InlineData("POST /v1/disks", """{"name":"\ud800"}""")]
+    [InlineData("POST /v1/disks", """{"name":"web","size_bytes":1}""")]
+    [InlineData("POST /v1/disks", "[")]
+    [InlineData("DELETE /v1/disks/{disk}", """{"dryRun":true}""")]
+    public async Task A_body_that_only_resembles_a_request_is_refused(string route, string body) => Assert.Equal(
+        HttpStatusCode.BadRequest, (await CallAsync(routes.Single(one => $"{one.Operation}" == route).Operation, Role.Admin, body)).Status);
+
     static string With(JsonNode example, string field)
     {
         var body = example.DeepClone();
