@@ -1,9 +1,11 @@
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Node.LeaseService;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.VolumeOps.Hooks;
 using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.Node.Kinds;
 
@@ -30,6 +32,13 @@ abstract class SharedPlace : DomainPlace
             area.Dispose();
             throw;
         }
+    }
+
+    /// <summary>G2: reads whether a mark's operation has a commit decision, without a lease.</summary>
+    protected async Task<bool> IsDecidedAsync(LiveMark mark)
+    {
+        using var area = await OpenControlAreaAsync(readOnly: true);
+        return mark.Host > 0 && await new DecisionStore(area).HasAsync(mark.Host, mark.Operation);
     }
 
     /// <summary>Moves a volume to another domain, as the SPM of both.</summary>

@@ -12,6 +12,9 @@ sealed record StoredDisk(IExtentSpace Space, IReadOnlyList<ImageLayer> Chain, st
     /// <summary>The hosts on which the disk is recorded as active.</summary>
     public IReadOnlyList<string> ActiveOn { get; init; } = [];
 
+    /// <inheritdoc cref="RescueChain.Warning"/>
+    public string? Warning { get; init; }
+
     /// <summary>The fields of a slot that a merge or resize changes.</summary>
     public static string StampOf(VolumeInfo volume) => $"{volume.Name} {volume.Slot?.Generation} {volume.Slot?.CapacityBytes}";
 }
@@ -22,22 +25,6 @@ sealed record StoredDisk(IExtentSpace Space, IReadOnlyList<ImageLayer> Chain, st
 /// <remarks>Nothing keeps a guest from writing meanwhile, so the export fails if the disk changed while it was being read.</remarks>
 sealed record RescueExport(string Volume, string File, DiskFormat Format, IProgress<double> Progress)
 {
-    /// <summary>A volume and its parents.</summary>
-    /// <param name="truncation">Tells why the image of a volume is incomplete; null if it is complete.</param>
-    public static async Task<IReadOnlyList<VolumeInfo>> ChainAsync(
-        VolumeInfo top, IReadOnlyList<VolumeInfo> all, Func<VolumeInfo, Task<string?>> truncation)
-    {
-        var chain = GuestDisk.Chain(top, all);
-        foreach (var layer in chain)
-        {
-            if (await truncation(GuestDisk.Usable(layer, readOnly: true, all)) is { } fault)
-            {
-                throw Refusal.Damaged($"volume {layer.Name} cannot be exported: {fault}.");
-            }
-        }
-        return chain;
-    }
-
     public async Task RunAsync(Func<Task<StoredDisk>> read, OfflinePorts ports, CancellationToken stop)
     {
         var disk = await read();
@@ -45,6 +32,10 @@ sealed record RescueExport(string Volume, string File, DiskFormat Format, IProgr
         if ((await read()).Stamp != disk.Stamp)
         {
             throw Changed();
+        }
+        if (disk.Warning is { } warning)
+        {
+            ports.Report($"warning: {warning}");
         }
         if (disk.ActiveOn is not [])
         {

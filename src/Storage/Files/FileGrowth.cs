@@ -22,8 +22,7 @@ sealed class FileGrowth(FileWork work)
         // QEMU may have grown the file beyond what is requested.
         var capacity = CowSizes.RoundCapacity(Math.Max(bytes, await work.RawCapacityAsync(volume) ?? 0));
         using var promised = ImageResize.Promise(work, volume, capacity);
-        await work.Space.ResizeAsync(volume.Name, capacity);
-        volume = await work.WriteSlotAsync(volume, slot => (slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacity) }).WithNextGeneration());
+        volume = await work.GrowRawAsync(volume, capacity);
         work.Fenced(volume.Name);
         return volume;
     }

@@ -13,7 +13,7 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
     {
         var file = await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path)
             ?? throw Refusal.Conflict($"cannot move volume {volume.Name}: its file is missing.");
-        var bytes = CowSizes.RoundUp(file.SizeBytes, MovedVolume.FileUnitBytes);
+        var bytes = CowSizes.RoundUp(Math.Min(file.SizeBytes, work.Layer(volume).SizeBytes), MovedVolume.FileUnitBytes);
         var runs = volume.Slot?.Format == VolumeFormat.Raw ? await work.Space.RunsAsync(volume.Name, bytes) : null;
         return MovedVolume.Of(volume) with
         {

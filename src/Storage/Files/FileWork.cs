@@ -137,8 +137,21 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override Task RefuseCoveredAsync(VolumeInfo volume) =>
         term.Volumes.File(volume.Uuid) is { } file ? ForeignOverlay.RefuseAsync(term.Domain.Storage, file) : Task.CompletedTask;
 
-    public override async Task<long?> RawCapacityAsync(VolumeInfo volume) =>
-        term.Volumes.File(volume.Uuid) is { } file ? (await term.Share.StatAsync(file.Path))?.SizeBytes / 512 * 512 : null;
+    public override Task<long?> RawCapacityAsync(VolumeInfo volume) => RawCapacityAsync(term.Share, term.Volumes.File(volume.Uuid));
+
+    public static async Task<long?> RawCapacityAsync(IShare share, FileVolume? file) =>
+        file is not null && await share.StatAsync(file.Path) is { } data ? RawSize.OfFile(data.SizeBytes) : null;
+
+    public override async Task<VolumeInfo> GrowRawAsync(VolumeInfo volume, long capacityBytes)
+    {
+        Fenced(volume.Name);
+        if (await LengthAsync(volume) < capacityBytes)
+        {
+            await space.ResizeAsync(volume.Name, capacityBytes);
+        }
+        return await WriteSlotAsync(
+            volume, slot => (slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacityBytes) }).WithNextGeneration());
+    }
 
     public override IDisposable Promise(Guid volume, long bytes, string what) => term.SpaceRules.Promise(volume, bytes, what);
 

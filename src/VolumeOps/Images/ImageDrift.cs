@@ -4,7 +4,8 @@ using OvirtSpm.Formats.Qcow2;
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Compares a volume's record with its image, which QEMU can change without the pool's knowledge.</summary>
-sealed class ImageDrift(ImageWork work, IVolumeImager imager)
+/// <param name="imager">Null checks only raw volumes. That is enough for a verbatim copy, because a qcow2 image contains its size.</param>
+sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
 {
     readonly SemaphoreSlim recording = new(1);
 
@@ -15,6 +16,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         RefreshVolumeRequest refresh => BeforeAsync(refresh.Volume),
         // A snapshot checks its disks itself, once no QEMU can change them.
         VolumeChange change and not (VolumeChange.Rename or VolumeChange.Set or VolumeChange.CreateSnapshot) => BeforeAsync(change.Volume),
+        LiveStep.Join join => BeforeBaseAsync($"{join.Volume}"),
         _ => Task.CompletedTask,
     };
 
@@ -26,6 +28,22 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
             return;
         }
         await work.RefuseCoveredAsync(volume);
+        await RecordAsync(volume);
+        await BeforeBaseAsync(volume.Name);
+    }
+
+    /// <summary>Checks a chain's raw base, of which a guest may have written more than was recorded when it became a parent.</summary>
+    public async Task BeforeBaseAsync(string reference)
+    {
+        if (Find(reference) is { } volume
+            && ImageChain.Of(volume, work.Find) is ImageChain.Whole { Volumes: [.., { Slot.Format: VolumeFormat.Raw } raw] })
+        {
+            await RecordAsync(raw);
+        }
+    }
+
+    async Task RecordAsync(VolumeInfo volume)
+    {
         if (await GrownToAsync(volume) is null && await FlatSizesAsync(volume) is null)
         {
             return;
@@ -46,7 +64,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         }
     }
 
-    /// <summary>Records the size to which QEMU has grown a disk: a layer of the recorded size would cut its end off.</summary>
+    /// <summary>Records the size that a guest sees, if it is larger: a copy or layer of the recorded size would lack the end.</summary>
     /// <param name="volume">The volume, which the caller must have locked.</param>
     public async Task<VolumeInfo> FollowAsync(VolumeInfo volume) => await GrownToAsync(volume) switch
     {
@@ -61,13 +79,21 @@ sealed class ImageDrift(ImageWork work, IVolumeImager imager)
         }),
     };
 
-    async Task<long?> GrownToAsync(VolumeInfo volume) => Settled(volume) is { } slot
-        && (slot.Format == VolumeFormat.Raw ? await work.RawCapacityAsync(volume)
-            : (await imager.SizesAsync(work.Layer(volume)))?.VirtualBytes) is { } bytes && bytes > slot.CapacityBytes ? bytes : null;
+    async Task<long?> GrownToAsync(VolumeInfo volume)
+    {
+        if (Settled(volume) is not { } slot)
+        {
+            return null;
+        }
+        var bytes = slot.Format == VolumeFormat.Raw ? await work.RawCapacityAsync(volume) : (await SizesAsync(volume))?.VirtualBytes;
+        return bytes > slot.CapacityBytes ? bytes : null;
+    }
+
+    async Task<Qcow2Sizes?> SizesAsync(VolumeInfo volume) => imager is null ? null : await imager.SizesAsync(work.Layer(volume));
 
     /// <returns>Null unless the volume is flat and its record is outdated.</returns>
     async Task<Qcow2Sizes?> FlatSizesAsync(VolumeInfo volume) => Settled(volume) is { } slot && slot.IsFlatCow()
-        && await imager.SizesAsync(work.Layer(volume)) is var sizes && slot.WithSizes(sizes) != slot ? sizes : null;
+        && await SizesAsync(volume) is var sizes && slot.WithSizes(sizes) != slot ? sizes : null;
 
     /// <remarks>Marked volumes and open operations are skipped, because they update the header and the slot in their own order.</remarks>
     VolumeSlot? Settled(VolumeInfo volume) => volume is { IsUsable: true, Mark: null } && !work.IsInUse(volume) ? volume.Slot : null;

@@ -95,7 +95,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
             {
                 Legality = VolumeLegality.Legal,
                 Role = child is null ? VolumeRole.Leaf : VolumeRole.Internal,
-                CapacityBytes = Math.Max(slot.CapacityBytes, top.Slot!.CapacityBytes),
+                CapacityBytes = Math.Max(slot.CapacityBytes, child is null ? SizeIn(work, slot, top) : top.Slot!.CapacityBytes),
             }).WithNextGeneration());
         }
         work.Fenced(top.Name);
@@ -225,7 +225,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 $"volume {top.Name} cannot be merged: its parent {below.Name} cannot be used: " +
                 $"{string.Join("; ", below.Problems.Select(p => p.Text))}.");
         }
-        if (slot.CapacityBytes > top.Slot.CapacityBytes)
+        if (slot.CapacityBytes > SizeIn(work, slot, top))
         {
             throw Refusal.Conflict(
                 $"volume {top.Name} cannot be merged: its virtual size of {SizeText.Format(top.Slot.CapacityBytes)} is smaller than its " +
@@ -248,32 +248,26 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         ImageWork.RefuseOverfull(below,
             "cannot be a merge target", now => (now.MergedWith(top.Slot) with
             {
-                Legality = VolumeLegality.Illegal, CapacityBytes = top.Slot.CapacityBytes, Role = VolumeRole.Internal,
+                Legality = VolumeLegality.Illegal, CapacityBytes = SizeIn(work, slot, top), Role = VolumeRole.Internal,
             }).WithNextGeneration());
         return (below, children.FirstOrDefault());
     }
 
+    /// <summary>The size that a guest sees if the parent takes the volume's place.</summary>
+    static long SizeIn(ImageWork work, VolumeSlot parent, VolumeInfo top) =>
+        parent.Format == VolumeFormat.Raw ? work.RawBytes(top.Slot!.CapacityBytes) : top.Slot!.CapacityBytes;
+
     async Task<VolumeInfo> MakeRoomAsync(VolumeInfo top, VolumeInfo below, CancellationToken stop)
     {
         var capacity = Math.Max(top.Slot!.CapacityBytes, below.Slot!.CapacityBytes);
-        long needed;
         if (below.Slot.Format == VolumeFormat.Raw)
         {
-            if (capacity > below.Slot.CapacityBytes)
-            {
-                throw Refusal.Conflict(
-                    $"volume {top.Name} cannot be merged: its virtual size is {SizeText.Format(capacity)}, but its raw parent " +
-                    $"{below.Name} has only {SizeText.Format(below.Slot.CapacityBytes)}. Extend the parent first.");
-            }
-            needed = below.AllocatedBytes;
+            return capacity > below.Slot.CapacityBytes ? await work.GrowRawAsync(below, capacity) : below;
         }
-        else
-        {
-            // Allocate only for the clusters that the parent lacks: overwritten ones need no space, and users merge in order to free space.
-            var end = await tool.UnionEndAsync(work.Layer(top), work.Layer(below), capacity, stop);
-            needed = Math.Min(
-                CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.LimitBytes(CowSizes.MaximumBytes(capacity, work.ExtentBytes)));
-        }
+        // Allocate only for the clusters that the parent lacks: overwritten ones need no space, and users merge in order to free space.
+        var end = await tool.UnionEndAsync(work.Layer(top), work.Layer(below), capacity, stop);
+        var needed = Math.Min(
+            CowSizes.RoundUp(end, work.ExtentBytes), CowSizes.LimitBytes(CowSizes.MaximumBytes(capacity, work.ExtentBytes)));
         if (needed > below.AllocatedBytes)
         {
             await work.ExtendAsync(below, needed);

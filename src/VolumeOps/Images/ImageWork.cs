@@ -74,8 +74,15 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <inheritdoc cref="VolumeHeader.TruncationAsync"/>
     protected abstract Task<string?> TruncationAsync(VolumeInfo volume);
 
-    /// <summary>The actual size of a raw volume on the storage; null if QEMU cannot change it on this kind of storage.</summary>
-    public virtual Task<long?> RawCapacityAsync(VolumeInfo volume) => Task.FromResult<long?>(null);
+    /// <summary>The <see cref="RawSize"/> of a raw volume; null if its data is missing.</summary>
+    public abstract Task<long?> RawCapacityAsync(VolumeInfo volume);
+
+    /// <summary>The size that a guest sees of a new raw disk with this capacity.</summary>
+    public virtual long RawBytes(long capacityBytes) => capacityBytes;
+
+    /// <summary>Enlarges a held raw volume with zeros. The capacity is recorded last, so an interrupted call can be repeated.</summary>
+    public abstract Task<VolumeInfo> GrowRawAsync(VolumeInfo volume, long capacityBytes);
+
     /// <exception cref="Refusal">The over-commit limit does not allow the volume this maximum size.</exception>
     public abstract IDisposable Promise(Guid volume, long bytes, string what);
 

@@ -71,6 +71,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
 
     public async Task LendAsync(string reference, Func<ILeavingChain, Task> copy)
     {
+        await new ImageDrift(work).BeforeBaseAsync(reference);
         var origin = ImageOrigin.Copy(reference, work);
         await using var kept = await origin.KeepAsync(work);
         origin.Recheck(work);
@@ -105,6 +106,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; check it and try again.");
                 }
                 await work.RefuseCoveredAsync(now[0]);
+                now = [.. now.SkipLast(1), await new ImageDrift(work).FollowAsync(now[^1])];
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 removal = await BeginRemovalAsync(now);
             }

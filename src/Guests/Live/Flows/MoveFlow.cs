@@ -1,4 +1,3 @@
-using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.Guests.Live.Flows;
 
@@ -15,6 +14,7 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     static readonly TimeSpan PeerTimeout = TimeSpan.FromSeconds(10);
 
     bool hasDisksHere = true;
+    bool becomesThin;
     string? flattenedBecause;
 
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
@@ -30,7 +30,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                 "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
                 : Refusal.Invalid($"{move.To} is a node of the pool that already has the volume.");
         }
-        await new CopyEstimate(Host, guest, disk).RequireMoveAsync(MaintenanceSpace.Of(await other.AskAsync(new GetDomainRequest())));
+        var domain = await other.AskAsync(new GetDomainRequest());
+        await new CopyEstimate(Host, guest, disk).RequireMoveAsync(MaintenanceSpace.Of(domain));
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
         // Until it was marked, the disk could still be renamed or protected.
         var marked = (await Host.Volumes.ReadAsync()).First(volume => volume.Uuid == disk.Top.Uuid);
@@ -42,9 +43,10 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             return;
         }
-        // A LUN rounds a raw disk up to whole extents, and a mirror needs the same size.
+        // The target rounds a raw disk up to its allocation unit, and a mirror needs the same size.
         var (slot, size) = (disk.Top.Slot!, disk.Image.SizeBytes);
-        var isRaw = slot.Format == VolumeFormat.Raw && size % DomainLimits.ExtentBytes == 0;
+        var isRaw = slot.Format == VolumeFormat.Raw && size % Math.Max(domain.ExtentSizeBytes, CowSizes.CapacityGranularityBytes) == 0;
+        becomesThin = slot.Format == VolumeFormat.Raw && !isRaw;
         var arrival = new LiveStep.Arrival(
             disk.Top.Uuid, slot.Image, size, isRaw ? "raw" : "cow", marked.ImpliedDescription ?? (marked.Slot ?? slot).Description,
             keepsChain ? disk.Top.Parent : null);
@@ -92,6 +94,11 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     /// </summary>
     public override async Task<VolumeReply> ResultAsync()
     {
+        if (becomesThin)
+        {
+            Remark("The raw disk has become thin (qcow2): a raw volume on a LUN consists of whole extents, "
+                + "and a running guest's disk must keep its size during a move.");
+        }
         await using var other = Other();
         if (LibvirtAddress.DomainOf(Work.Note.Qmp) is null
             && Host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == Work.Note.Qmp).Asked is { } watched

@@ -105,7 +105,12 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
-        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn);
+        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn)
+            with { VirtualSizeBytes = VirtualBytes(volume) };
+
+    /// <summary>The size that a guest sees; 0 if the slot is invalid.</summary>
+    public long VirtualBytes(VolumeInfo volume) => volume.Slot is { Format: VolumeFormat.Raw }
+        ? RawSize.OnLun(volume, Group.ExtentSizeBytes, Volumes) : volume.Slot?.CapacityBytes ?? 0;
 
     /// <summary>The nominal size, or the allocation of a thin volume that has outgrown it.</summary>
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) =>

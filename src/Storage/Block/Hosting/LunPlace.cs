@@ -44,7 +44,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
     public override async Task ExportAsync(RescueExport export, CancellationToken stop)
     {
         using var lun = Open(readOnly: true);
-        await export.RunAsync(() => LunDisk.ReadAsync(lun, export.Volume, stop), CommandPorts.Offline(), stop);
+        await export.RunAsync(() => LunDisk.ReadAsync(lun, export.Volume, IsDecidedAsync, stop), CommandPorts.Offline(), stop);
     }
 
     public override async Task<IReadOnlyList<Finding>> CheckHostAsync()

@@ -9,10 +9,12 @@ static class LunDisk
 {
     const int ChunkBytes = 4 << 20;
 
-    public static async Task<StoredDisk> ReadAsync(ILun lun, string reference, CancellationToken stop)
+    public static async Task<StoredDisk> ReadAsync(ILun lun, string reference, Func<LiveMark, Task<bool>> isDecided, CancellationToken stop)
     {
         var view = await new LunReader(lun).ViewAsync();
-        var chain = await RescueExport.ChainAsync(view.Find(reference), view.Volumes, layer => view.TruncationAsync(layer).AsTask());
+        var rescue = new RescueChain(
+            view.Volumes, isDecided, raw => Task.FromResult<long?>(view.VirtualBytes(raw)), layer => view.TruncationAsync(layer).AsTask());
+        var chain = await rescue.ReadAsync(view.Find(reference));
         var layers = chain.Select(volume => VolumeGroupWork.LayerOf(view.Group, volume)).ToList();
         layers.ForEach(layer => view.Domain.Devices.Require(view.Group, layer.Volume));
         var users = (await LunReader.UsersAsync(view.Domain))(chain[0]);
@@ -21,7 +23,7 @@ static class LunDisk
             ? await HashAsync(view.Domain.Ids.ReadAsync, view.Domain.Geometry.AlignBytes, stop)
             : await HashAsync(view.ImageOf(chain[0])!.ReadAsync, layers[0].SizeBytes, stop);
         var places = chain.Zip(layers, (volume, layer) => $"{StoredDisk.StampOf(volume)} {string.Join(' ', layer.Segments)}");
-        return new StoredDisk(view.Domain, layers, string.Join('\n', places.Append(content))) { ActiveOn = users };
+        return new StoredDisk(view.Domain, layers, string.Join('\n', places.Append(content))) { ActiveOn = users, Warning = rescue.Warning };
     }
 
     static async Task<string> HashAsync(Func<long, Memory<byte>, ValueTask> read, long length, CancellationToken stop)

@@ -178,9 +178,19 @@ sealed class VolumeCreation(
     }
 
     /// <summary>A moved volume keeps its slot's fields, but is marked ILLEGAL, oVirt's state for a volume that must not be used.</summary>
-    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin) => origin is ImageOrigin.Arrival { Volume.Slot: var there }
-        ? there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }
-        : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow());
+    VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin)
+    {
+        if (origin is not ImageOrigin.Arrival { Volume.Slot: var there })
+        {
+            return wanted.Slot(term.Domain.Uuid, clock.GetUtcNow());
+        }
+        if (there.Format == VolumeFormat.Raw)
+        {
+            var arrived = term.Volumes.Find(wanted.Uuid)! with { Slot = there };
+            there = there with { CapacityBytes = RawSize.OnLun(arrived, work.ExtentBytes, []) };
+        }
+        return there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal };
+    }
 
     async Task<long> BytesAsync(VolumeSpec wanted, ImageOrigin origin, CancellationToken stop)
     {

@@ -132,13 +132,28 @@ sealed class VolumeExtension(
         {
             var volume = term.Volumes.Find($"{uuid}");
             var (before, after) = (CowSizes.RawBytes(Check(volume, size, extent).CapacityBytes, extent), CowSizes.RawBytes(size, extent));
-            return after <= before
-                ? await CommitAsync(volume, after / extent, before, SpaceUse.User, [])
-                : await ExtendHeldAsync(volume, after, extent, id, null);
+            if (after <= before)
+            {
+                return await CommitAsync(volume, after / extent, before, SpaceUse.User, []);
+            }
+            RefuseBeyondChildren(volume, after, extent);
+            return await ExtendHeldAsync(volume, after, extent, id, null);
         }
         finally
         {
             rawGate.Release();
+        }
+    }
+
+    /// <summary>A child cannot be merged into a parent that is larger than itself.</summary>
+    void RefuseBeyondChildren(VolumeInfo volume, long bytes, long extent)
+    {
+        var children = ImageChain.ChildrenOf(volume.Uuid, term.Volumes.View().Volumes);
+        if (volume.Slot!.Role == VolumeRole.Shared
+            || children.Any(child => CowSizes.RawBytes(child.Slot?.CapacityBytes ?? 0, extent) < bytes))
+        {
+            throw Refusal.Conflict($"cannot extend volume {volume.Name}: other volumes are based on it, so it must not change. "
+                + "Resize the disk instead; a merge enlarges its target by itself.");
         }
     }
 

@@ -26,8 +26,9 @@ sealed class DirectoryPlace(string path) : SharedPlace
         await export.RunAsync(async () =>
         {
             var volumes = await storage.VolumesAsync();
-            var chain = await RescueExport.ChainAsync(volumes.Find(export.Volume), volumes.All,
+            var rescue = new RescueChain(volumes.All, IsDecidedAsync, raw => FileWork.RawCapacityAsync(share, volumes.File(raw.Uuid)),
                 layer => ShareCheck.TruncationAsync(storage, volumes.File(layer.Uuid)!));
+            var chain = await rescue.ReadAsync(volumes.Find(export.Volume));
             await ForeignOverlay.RefuseAsync(storage, volumes.File(chain[0].Uuid)!);
             string PathOf(string volume) => volumes.File(Guid.Parse(volume))!.Path;
             var stamps = chain.Select(layer => $"{StoredDisk.StampOf(layer)} {ModificationTime(PathOf(layer.Name)):O}");
@@ -36,6 +37,7 @@ sealed class DirectoryPlace(string path) : SharedPlace
             return new StoredDisk(space, [.. chain.Select(FileWork.LayerOf)], string.Join('\n', stamps))
             {
                 ActiveOn = [.. users.Where(user => user.Volume == chain[0].Uuid).Select(user => $"host id {user.HostId}")],
+                Warning = rescue.Warning,
             };
         }, CommandPorts.Offline(), stop);
     }

@@ -1,11 +1,12 @@
 using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Spm.Images;
 
 /// <summary>Image operations on LVs. Activation map entries hold the volumes; commits and slot writes change them.</summary>
 sealed class VolumeGroupWork(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal,
-    LayerReduction layers) : ImageWork(term.Journal, term.Fence)
+    LayerReduction layers, IVolumeImager imager) : ImageWork(term.Journal, term.Fence)
 {
     public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
 
@@ -89,6 +90,22 @@ sealed class VolumeGroupWork(
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot.");
         return new ImageLayer(
             volume.Name, slot.Format, slot.Format == VolumeFormat.Raw ? Math.Min(slot.CapacityBytes, lv.SizeBytes) : lv.SizeBytes, VolumeExtension.Segments(group, lv), slot.HasParent);
+    }
+
+    public override Task<long?> RawCapacityAsync(VolumeInfo volume) => Task.FromResult<long?>(RawSize.OnLun(volume, ExtentBytes, Volumes));
+
+    public override long RawBytes(long capacityBytes) => CowSizes.RawBytes(capacityBytes, ExtentBytes);
+
+    public override async Task<VolumeInfo> GrowRawAsync(VolumeInfo volume, long capacityBytes)
+    {
+        var servedBytes = RawBytes(volume.Slot!.CapacityBytes);
+        if (RawBytes(capacityBytes) > servedBytes)
+        {
+            await ExtendAsync(volume, Math.Max(RawBytes(capacityBytes), volume.AllocatedBytes));
+            // New extents contain the data of deleted volumes.
+            await imager.ZeroAsync(VolumeExtension.SkipBytes(Layer(volume).Segments, servedBytes), MayWrite);
+        }
+        return await WriteSlotAsync(volume, slot => slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacityBytes) });
     }
 
     public override IDisposable Promise(Guid volume, long bytes, string what) => term.Space.Promise(volume, bytes, Guid.Empty, what);
