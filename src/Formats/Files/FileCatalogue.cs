@@ -14,6 +14,13 @@ public sealed record FileVolume(VolumeInfo Info, EquatableList<string> Folders, 
 {
     public Guid Uuid => Info.Uuid;
 
+    /// <summary>The length of the data file when the directory was listed.</summary>
+    public long LengthBytes { get; init; }
+
+    /// <summary>For display: the volume with the size that its guest sees, which the SPM may not have recorded yet.</summary>
+    public VolumeInfo Seen => Info.Slot is { Format: VolumeFormat.Raw } slot && RawSize.OfFile(LengthBytes) > slot.CapacityBytes
+        ? Info with { Slot = slot with { CapacityBytes = RawSize.OfFile(LengthBytes) } } : Info;
+
     /// <summary>The path relative to the domain's directory.</summary>
     public string Path => PathIn(Folders[0], Info.Name);
 
@@ -130,7 +137,10 @@ public static class FileCatalogue
         var info = new VolumeInfo(name, Guid.ParseExact(name, "D"), data?.AllocatedBytes ?? 0, tags, text, new(problems.ToImmutable()));
         // Exclude another disk that has the same volume UUID, so that a change to this volume does not affect it.
         var links = read.Where(one => one.Place.Folder.Name != folder && !homes.Contains(one)).Select(one => one.Place.Folder.Name).Order(StringComparer.Ordinal);
-        return new FileVolume(info, new([folder, .. links]), at.Text is { Kind: not EntryKind.Folder });
+        return new FileVolume(info, new([folder, .. links]), at.Text is { Kind: not EntryKind.Folder })
+        {
+            LengthBytes = data?.SizeBytes ?? 0,
+        };
     }
 
     /// <summary>

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Sizes;
 
 namespace OvirtSpm.Formats.Volume;
 
-/// <summary>The size that a guest sees of a raw volume. It can exceed the capacity in the slot, and every reader must then use it.</summary>
+/// <summary>The size that a guest sees of a raw volume. It can exceed the capacity in the slot (R53).</summary>
 public static class RawSize
 {
     private const int SectorBytes = 512;

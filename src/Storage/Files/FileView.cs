@@ -20,7 +20,7 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
             var busy = (await controlArea.Journal.ReadAsync(null)).State().Open.Select(operation => operation.Volume).ToHashSet();
             files = [.. files.Where(file => file.HasText || !busy.Contains(file.Uuid))];
         }
-        return new(VolumeCatalogue.WithChains([.. files.Select(file => file.Info)]));
+        return new(VolumeCatalogue.WithChains([.. files.Select(file => file.Seen)]));
     }
 
     /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>

@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Compares a volume's record with its image, which QEMU can change without the pool's knowledge.</summary>
+/// <summary>R53: compares a volume's record with its image, which QEMU can change without the pool's knowledge.</summary>
 /// <param name="imager">Null checks only raw volumes. That is enough for a verbatim copy, because a qcow2 image contains its size.</param>
 sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
 {

@@ -176,7 +176,8 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
     /// <summary>Frees the extents that were allocated for the merge but not used. This is best effort: 'reduce' can do it later.</summary>
     async Task<VolumeInfo> FreeExcessAsync(VolumeInfo below, long had, long capacityBytes, bool isLeaf, CancellationToken stop)
     {
-        if (work.Find(below.Name) is var now && now.AllocatedBytes <= had)
+        var now = work.Find(below.Name);
+        if (now.AllocatedBytes <= had || now.Slot!.Format == VolumeFormat.Raw)
         {
             return now;
         }

@@ -11,8 +11,8 @@ static class TestPool
 {
     public const string Request = "7.eeeeeeee000000000000000000000001.1";
 
-    public static async Task<(BlockStoragePool Pool, TestTerm Term, MarkingImager Imager)> LeadAsync() =>
-        Serve(await TestDomain.LeadAsync(await TestDomain.LunAsync()));
+    public static async Task<(BlockStoragePool Pool, TestTerm Term, MarkingImager Imager)> LeadAsync(MemoryLun? lun = null) =>
+        Serve(await TestDomain.LeadAsync(lun ?? await TestDomain.LunAsync()));
 
     public static (BlockStoragePool Pool, TestTerm Term, MarkingImager Imager) Serve(TestTerm term)
     {

@@ -106,4 +106,21 @@ public sealed class LiveMoveTests
         Assert.Equal(frozen, await block.WritesInAsync("db@s1"));
         await block.VerifyAsync();
     }
+
+    [Fact]
+    public async Task A_raw_disk_stays_raw_between_directories_and_the_command_says_when_a_LUN_makes_it_thin()
+    {
+        var (startingFiles, startingBlock) = (LivePool.StartAsync("file", 1), LivePool.StartAsync("block", 1));
+        await using var first = await LivePool.StartAsync("file", 1, "raw");
+        await using var second = await startingFiles;
+        await using var block = await startingBlock;
+        await first.SpmAsync("disk resize raw 81M");
+        await first.Guest.StartAsync(first.Host);
+
+        Assert.Equal("raw", (await first.RunAsync(new GuestWork.Move(second.Host.Url))).Result!.Format);
+        var moved = await second.RunAsync(new GuestWork.Move(block.Host.Url) { Disks = ["raw"] });
+
+        Assert.Equal(("cow", 81 << 20), (moved.Result!.Format, moved.Result.VirtualSizeBytes));
+        Assert.Contains("has become thin", moved.Guest!.Remark, StringComparison.Ordinal);
+    }
 }

@@ -23,7 +23,8 @@ static class LunDisk
             ? await HashAsync(view.Domain.Ids.ReadAsync, view.Domain.Geometry.AlignBytes, stop)
             : await HashAsync(view.ImageOf(chain[0])!.ReadAsync, layers[0].SizeBytes, stop);
         var places = chain.Zip(layers, (volume, layer) => $"{StoredDisk.StampOf(volume)} {string.Join(' ', layer.Segments)}");
-        return new StoredDisk(view.Domain, layers, string.Join('\n', places.Append(content))) { ActiveOn = users, Warning = rescue.Warning };
+        return new StoredDisk(view.Domain, layers, string.Join('\n', places.Append(content)))
+            { ActiveOn = users, Warning = rescue.Warning };
     }
 
     static async Task<string> HashAsync(Func<long, Memory<byte>, ValueTask> read, long length, CancellationToken stop)
