@@ -96,7 +96,9 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
             await slots.WriteAsync(slot, volume.Uuid, volume.Slot(domain.Uuid, now));
         }
         var filled = draft.Build(domain.Group.Seqno + 1, domain.Group.Epoch ?? 0, now, "bench", "bench");
-        await OfflineRestore.RunAsync(domain.Lun, CommandPorts.Offline(), filled, acceptsLoss: false, wait: false, stop);
+        // The restore would take the new volumes for deleted ones that return.
+        var ports = CommandPorts.Offline() with { Report = _ => { } };
+        await OfflineRestore.RunAsync(domain.Lun, ports, filled, acceptsLoss: true, wait: false, stop);
         return path;
     }
 }

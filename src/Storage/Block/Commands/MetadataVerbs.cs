@@ -66,9 +66,12 @@ static class MetadataVerbs
         var from = new Option<string>("--file") { Description = "a file written by 'spm metadata dump' or vgcfgbackup", Required = true };
         var yes = new Option<bool>("--yes")
         {
-            Description = "required, because later changes are undone, and deleted volumes reappear with different content",
+            Description = "required, because later changes are undone",
         };
-        var lossy = new Option<bool>("--accept-data-loss") { Description = "also if disks have grown or were created since then" };
+        var lossy = new Option<bool>("--accept-data-loss")
+        {
+            Description = "also if disks have grown, or were created, merged or deleted since then",
+        };
         var wait = CommonOptions.WaitForDead();
         var command = new Command("restore", "Restore a domain's metadata from a saved text. "
             + "Refused while a host uses the domain or a volume is active.") { lun, from, yes, lossy, wait, sectorSize };

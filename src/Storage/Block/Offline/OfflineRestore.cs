@@ -62,18 +62,20 @@ static class OfflineRestore
         var newest = read.Group ?? await RestoreLosses.FindInJournalAsync(domain, read);
         // The journal does not record what stock lvm2 or an earlier restore has changed, so the images and slots must agree with it.
         if (read.Group is null && newest is not null
-            && (newest.Version < kept.Version || await RestoreLosses.FindAsync(domain, newest, null) is not []))
+            && (newest.Version < kept.Version || await RestoreLosses.FindAsync(domain, newest, isLastCommit: true) is not []))
         {
             newest = null;
         }
-        if (await RestoreLosses.FindAsync(domain, kept, newest) is not [_, ..] losses)
+        var changes = newest is not null ? await RestoreLosses.CompareAsync(domain, kept, newest)
+            : (await RestoreLosses.FindAsync(domain, kept)).ConvertAll(loss => new RestoreChange(loss, IsLoss: true));
+        var named = string.Join("; ", changes.OrderByDescending(change => change.IsLoss).Select(change => change.Text));
+        var hasLoss = changes.Exists(change => change.IsLoss);
+        if (!hasLoss || acceptsLoss)
         {
-            return kept;
-        }
-        var named = string.Join("; ", losses);
-        if (acceptsLoss)
-        {
-            ports.Report($"warning: these disks lose data: {named}");
+            if (changes.Count > 0)
+            {
+                ports.Report($"warning: these disks {(hasLoss ? "lose data or change" : "change")}: {named}");
+            }
             return kept;
         }
         if (read.Group is null && newest is not null && domain.MovedSince(newest) is null)
@@ -81,7 +83,7 @@ static class OfflineRestore
             ports.Report($"the file is outdated: {named}. Restoring {newest.Version} instead, which the journal locates on the LUN");
             return newest;
         }
-        throw Refusal.Conflict($"{domain.Path}: {What}, because disks would lose data: {named}. "
+        throw Refusal.Conflict($"{domain.Path}: {What}, because disks would lose data or change: {named}. "
             + $"Use a newer file, or {(read.Group is null ? "" : "export these disks and ")}add --accept-data-loss.");
     }
 }

@@ -5,28 +5,45 @@ namespace OvirtSpm.Storage.Block.Offline;
 /// <summary>Finds the disks that would lose data if older metadata became current. Only reads.</summary>
 static class RestoreLosses
 {
-    /// <param name="newest">The newest metadata that survives on the LUN; null if none does.</param>
-    /// <returns>A description of each volume that would lose data, or that cannot be checked.</returns>
-    public static async Task<List<string>> FindAsync(PoolDomain domain, VolumeGroup dump, VolumeGroup? newest)
+    /// <summary>Compares the dump with the newest metadata that survives on the LUN.</summary>
+    public static async Task<List<RestoreChange>> CompareAsync(PoolDomain domain, VolumeGroup dump, VolumeGroup newest)
     {
-        List<string> losses = [];
-        await domain.Lun.Others.DiscoverAsync(newest ?? dump);
-        var view = await DomainView.ReadAsync(domain, newest ?? dump);
-        foreach (var volume in view.Volumes.Where(volume => volume.Tags is { Initializing: false, Removal: RemovalMark.None }))
+        await domain.Lun.Others.DiscoverAsync(newest);
+        var now = await DomainView.ReadAsync(domain, newest);
+        Dictionary<string, string> extentLosses = [];
+        foreach (var volume in now.Volumes.Where(RestoreChanges.Exists))
         {
-            if (await (newest is null ? WithoutMetadataAsync(view, volume) : CompareAsync(view, volume, dump)) is { } loss)
+            if (await CompareAsync(now, volume, dump) is { } loss)
             {
-                losses.Add($"{Named(volume.Alias, volume.Name)} {loss}");
+                extentLosses[volume.Name] = loss;
             }
         }
-        if (newest is null)
+        return new RestoreChanges(now.Volumes, (await DomainView.ReadAsync(domain, dump)).Volumes).Find(extentLosses);
+    }
+
+    /// <summary>Compares the dump with the images and slots, for a LUN on which no metadata survives.</summary>
+    /// <param name="isLastCommit">The journal has named this text, so operations that it shows as unfinished really are.</param>
+    /// <returns>A description of each volume that would lose data, or that cannot be checked.</returns>
+    public static async Task<List<string>> FindAsync(PoolDomain domain, VolumeGroup dump, bool isLastCommit = false)
+    {
+        List<string> losses = [];
+        await domain.Lun.Others.DiscoverAsync(dump);
+        var view = await DomainView.ReadAsync(domain, dump);
+        var slots = await new SlotStore(domain.Slots, domain.Uuid)
+            .ReadAsync(Enumerable.Range(SlotGeometry.FirstSlot, SlotGeometry.MaximumVolumes));
+        foreach (var volume in view.Volumes)
         {
-            // The slots outlive the metadata, and show the volumes that it lacks.
-            var known = view.Volumes.Where(volume => !volume.Has(VolumeProblemKind.SlotOfAnother)).Select(volume => volume.Tags.Slot ?? 0);
-            var others = Enumerable.Range(SlotGeometry.FirstSlot, SlotGeometry.MaximumVolumes).Except(known);
-            losses.AddRange((await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(others)).Values.Where(one => one.Slot is not null)
-                .Select(one => $"{Named(one.Slot!.Alias, one.Record?.Volume.ToString() ?? $"slot {one.Number}")} is not in the file"));
+            var reading = slots.GetValueOrDefault(volume.Tags.Slot ?? 0);
+            var loss = RestoreChanges.Exists(volume) ? await WithoutMetadataAsync(view, volume) : null;
+            if ((loss ?? (isLastCommit ? null : Outdated(volume, reading))) is { } text)
+            {
+                losses.Add($"{Named(volume.Alias ?? reading?.Slot?.Alias, volume.Name)} {text}");
+            }
         }
+        // The slots outlive the metadata, and show the volumes that it lacks.
+        var known = view.Volumes.Where(one => !one.Has(VolumeProblemKind.SlotOfAnother)).Select(one => one.Tags.Slot ?? 0).ToHashSet();
+        losses.AddRange(slots.Values.Where(one => one.Slot is not null && !known.Contains(one.Number))
+            .Select(one => $"{Named(one.Slot!.Alias, one.Record?.Volume.ToString() ?? $"slot {one.Number}")} is not in the file"));
         return losses;
     }
 
@@ -44,6 +61,21 @@ static class RestoreLosses
     }
 
     public static string Named(string? alias, string id) => alias is null ? id : $"'{alias}' ({id})";
+
+    /// <summary>Tells from a volume's slot that its tags in the dump are outdated.</summary>
+    static string? Outdated(VolumeInfo volume, SlotReading? reading)
+    {
+        if (reading is not { Slot: { } slot } || reading.Record?.Volume != volume.Uuid)
+        {
+            return null;
+        }
+        if (volume.Tags.Initializing || volume.Tags.MovedFrom is not null)
+        {
+            return slot.Legality == VolumeLegality.Legal ? "has been completed since, and would be incomplete again" : null;
+        }
+        var isMerged = volume.Has(VolumeProblemKind.ParentsDiffer) || volume.Has(VolumeProblemKind.Illegal) && slot.HasParent;
+        return isMerged && RestoreChanges.Exists(volume) ? "seems to have been part of a merge since, which the file would undo" : null;
+    }
 
     static async Task<string?> WithoutMetadataAsync(DomainView dump, VolumeInfo volume) => dump.ImageOf(volume) is not { } image
         ? "cannot be checked from this host"

@@ -117,7 +117,7 @@ sealed class RepairPlan
 
     async Task CheckSourceAsync()
     {
-        Risks.AddRange(Source.IsCommitted ? [] : await RestoreLosses.FindAsync(Domain, Source.Group, newest: null));
+        Risks.AddRange(Source.IsCommitted ? [] : await RestoreLosses.FindAsync(Domain, Source.Group));
         var maps = await ActivationMaps.ReadAllAsync(Domain);
         if (!Source.IsLastCommit
             && Enumerable.Range(SlotGeometry.FirstSlot, SlotGeometry.MaximumVolumes).SelectMany(slot => maps.UsersOf(slot)).Any())
