@@ -61,6 +61,9 @@ static class LocalDomain
         "on local storage a snapshot is a separate volume. Take one with 'spm volume create --parent DISK', "
             + "or back the disk up with 'spm volume export'; the guest can keep running.";
 
+    public const string NotMoved = "volumes on local storage share blocks with each other, "
+        + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.";
+
     public static bool Is(string kind) => kind is Btrfs or Thin;
 }
 

@@ -52,7 +52,7 @@ sealed class HostService(HostNode node) : IHostService
         return found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown }
             ? await VerifiedUrlAsync(record)
             : throw Refusal.Unavailable($"{found} does not respond ({found.State.ToString().ToLowerInvariant()}), "
-                + "and only a host itself can store preferences in its record. Try again when it is running.");
+                + "and no other host can answer for it. Try again when it is running.");
     }
 
     public async Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request)

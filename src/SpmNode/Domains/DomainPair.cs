@@ -100,7 +100,12 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
     {
         await using var source = TokenClient.OfUser(from);
         await using var target = TokenClient.OfUser(to);
-        var (spm, id) = (DomainTransfer.SpmOf(await source.StatusAsync()), new RequestIds(0, Guid.NewGuid()).Next());
+        var status = await source.StatusAsync();
+        if (LocalDomain.Is(status.Kind))
+        {
+            throw Refusal.Unsupported(LocalDomain.NotMoved);
+        }
+        var (spm, id) = (DomainTransfer.SpmOf(status), new RequestIds(0, Guid.NewGuid()).Next());
         var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
         try
         {

@@ -90,8 +90,16 @@ sealed record SetupPlan(
                     with { IsQuickTakeover = Choice.IsQuickTakeover, RefusesShortPrefixes = true });
             report($"created domain {created.Domain}");
         }
-        Host.Apply();
-        Settings.Write(Choice.Config);
+        try
+        {
+            Host.Apply();
+            Settings.Write(Choice.Config);
+        }
+        catch (Exception failed) when (IsNew && failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            throw new Refusal((failed as Refusal)?.Code ?? RefusalCode.Unavailable, $"{failed.Message} The domain has been created, so "
+                + $"do not repeat 'spm init'. Correct the cause, then run 'spm join --domain {Shell.Word(Host.Location)}' instead.");
+        }
         report($"wrote {Choice.Config}");
         if (HasUnit)
         {

@@ -147,8 +147,7 @@ sealed class LocalStoragePool : IWorkingPool
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    static Refusal NotMoved => Refusal.Unsupported("volumes on local storage share blocks with each other, "
-        + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.");
+    static Refusal NotMoved => Refusal.Unsupported(LocalDomain.NotMoved);
 
     async Task<VolumeReply> CreateAsync(CreateVolumeRequest request, ImageOrigin? outside, IProgress<double>? progress, CancellationToken stop)
     {

@@ -17,6 +17,10 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
     readonly FrozenDictionary<OperationKind, IRecoveryRule> rules = rules.ToFrozenDictionary(rule => rule.Kind);
     readonly ConcurrentDictionary<ulong, string> waitsFor = [];
 
+    /// <summary>Describes each interrupted operation that cannot be recovered yet, as when a dead host holds its volume.</summary>
+    public IEnumerable<string> Blocked => journal.Open
+        .Select(operation => waitsFor.TryGetValue(operation.Operation, out var why) ? Waiting(operation, why) : null).OfType<string>();
+
     /// <summary>Runs until the term ends.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
@@ -81,7 +85,7 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
             else if (fence.ClosedBecause is null && waitsFor.GetValueOrDefault(operation.Operation) != why)
             {
                 waitsFor[operation.Operation] = why;
-                log.Warn($"{Describe(operation)} was interrupted and is waiting: {why}");
+                log.Warn(Waiting(operation, why));
             }
         }
         finally
@@ -91,6 +95,8 @@ sealed class OperationRecovery(OperationJournal journal, PoolFence fence, IEnume
     }
 
     static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    static string Waiting(JournalRecord.Begun operation, string why) => $"{Describe(operation)} was interrupted and is waiting: {why}";
 
     static string Describe(JournalRecord.Begun operation) => operation.Kind switch
     {

@@ -31,6 +31,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     /// <summary>R24 for the requests that skip the admission.</summary>
     protected RequestDeduplicator Requests => parts.Admission.Deduplicator;
 
+    /// <inheritdoc cref="OperationRecovery.Blocked"/>
+    protected IEnumerable<string> BlockedOperations => parts.Recovery.Blocked;
+
     protected LeaseCreation Leases { get; } = new(area, fence, clock);
 
     public abstract PoolSpace Space();

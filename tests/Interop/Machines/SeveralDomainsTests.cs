@@ -159,6 +159,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             """);
         Assert.Equal(["big db", "fast copy", "main debian", "main web", "main web@first", "small db", "small debian"], await ListAsync());
         await a.RefusedAsync("spm volume delete db", "exists in the domains 'big' and 'small'", "--domain");
+        await a.RefusedAsync("spm disk move copy --to-domain big", "copied but not moved", "spm volume export");
         await a.RefusedAsync("spm volume create --parent web --domain big", "only a template");
         await a.DoAsync($"spm volume delete db --domain {folder}/big");
         await SameAsImageAsync("copy");

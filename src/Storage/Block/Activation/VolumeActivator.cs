@@ -128,14 +128,15 @@ sealed class VolumeActivator
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
             {
                 throw Refusal.Blocked($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that "
-                    + $"is done. If that host is dead, run 'spm host confirm-dead {Shell.Word(worker.Host)}'.", SlotUser.Fenceable(others));
+                    + $"is done. {VolumeUsers.IfDead(worker.Host)}", SlotUser.Fenceable(others));
             }
             if (!readOnly && others is [var other, ..])
             {
                 var name = KnownHost.Label(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
                 throw Refusal.Blocked(other.Use == SlotUse.Unreadable
                     ? $"the activation map of {name} cannot be read, so volume {volume.Name} is assumed to be active there."
-                    : $"volume {volume.Name} is active for writing on {name}; deactivate it there first.", SlotUser.Fenceable(others));
+                    : $"volume {volume.Name} is active for writing on {name}; deactivate it there first. {VolumeUsers.IfDead(other.Host)}",
+                    SlotUser.Fenceable(others));
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
             var now = GuestDisk.Usable(view.Find(volume.Name), readOnly, view.Volumes);

@@ -96,7 +96,8 @@ sealed class BlockStoragePool : LeadingPool
         : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).Texts;
 
     List<string> WarningsOf(DomainView view) =>
-        [.. VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes), .. Fragmentation.Warnings(view), .. fencing.Warnings];
+        [.. VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes), .. Fragmentation.Warnings(view), .. fencing.Warnings,
+            .. BlockedOperations];
 
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {

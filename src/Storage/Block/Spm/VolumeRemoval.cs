@@ -170,15 +170,11 @@ sealed class VolumeRemoval(
         var users = (await maps.ReadAllAsync()).UsersOf(slot);
         if (users.Count > 0)
         {
-            throw Refusal.Blocked(
-                $"volume {volume.Name} cannot be deleted: {string.Join(", ", await Task.WhenAll(users.Select(DescribeAsync)))}. " +
-                "Deactivate it there first.", isFirstCheck ? SlotUser.Fenceable(users) : []);
+            var reasons = await Task.WhenAll(users.Select(async user => VolumeUsers.Explain(user, await hostName(user.Host))));
+            throw Refusal.Blocked($"volume {volume.Name} cannot be deleted: it {string.Join(" It ", reasons)}",
+                isFirstCheck ? SlotUser.Fenceable(users) : []);
         }
     }
-
-    async Task<string> DescribeAsync(SlotUser user) => user.Use == SlotUse.Unreadable
-        ? $"the activation map of {await hostName(user.Host)} cannot be read, so the volume counts as in use there"
-        : $"it is active on {await hostName(user.Host)}";
 
     async Task<bool> MarkAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
