@@ -125,8 +125,8 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
 /// <param name="Flat">
 /// The volume is never part of a chain: its VM manager keeps snapshots inside the image, and it grows to hold them.
 /// </param>
-/// <param name="Replaces">For an upload to a shared domain: an inactive disk whose image and name the volume takes over once it is
-/// complete. The disk's former top stays as a snapshot.</param>
+/// <param name="Replaces">For an upload: an inactive disk whose image and name the volume takes over once it is complete. The disk's
+/// former top stays as a snapshot. On local storage the disk keeps its UUID, and its former content gets the new one.</param>
 public sealed record CreateVolumeRequest(
     string Volume, string? Image, [Optional, DefaultParameterValue(0L)] long VirtualSizeBytes, string Format, string? Alias,
     bool NoZero = false, string? Request = null, string? Parent = null,

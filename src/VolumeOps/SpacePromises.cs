@@ -1,24 +1,25 @@
+using OvirtSpm.Formats.Domain;
+
 namespace OvirtSpm.VolumeOps;
 
-/// <summary>The size to which a volume can grow once an unfinished change completes.</summary>
-/// <param name="Parent">A volume that becomes read-only as a result, and so stops growing; empty for none.</param>
-readonly record struct SpacePromise(Guid Volume, long Bytes, Guid Parent);
-
-/// <summary>The unfinished changes that count against the over-commit limit of a shared domain.</summary>
+/// <summary>The over-commit rule: an operation is judged by its final state, together with those of the unfinished operations.</summary>
 sealed class SpacePromises
 {
     readonly List<SpacePromise> pending = [];
 
-    /// <summary>Sums the sizes to which the volumes can grow. Parents and templates count with their allocated size.</summary>
+    public delegate PoolSpace SpaceWith(IReadOnlyList<SpacePromise> promises);
+
+    /// <summary>Sums what the volumes can grow to. Read-only ones count with their allocation, temporary ones not at all.</summary>
     public static long TotalBytes(
         IReadOnlyCollection<VolumeInfo> volumes, Func<VolumeInfo, long> maxBytes, IReadOnlyList<SpacePromise> promises)
     {
-        var parents = volumes.Select(volume => volume.Parent).Concat(promises.Select(promise => promise.Parent)).ToHashSet();
+        var readOnly = volumes.Select(volume => volume.Parent).Concat(promises.Select(promise => promise.ReadOnly)).ToHashSet();
+        var deleted = promises.SelectMany(promise => promise.Deleted).ToHashSet();
         var promised = promises.AggregateBy(promise => promise.Volume, 0L, (most, promise) => Math.Max(most, promise.Bytes)).ToDictionary();
         var total = 0L;
-        foreach (var volume in volumes)
+        foreach (var volume in volumes.Where(volume => !deleted.Contains(volume.Uuid) && !IsTemporary(volume)))
         {
-            var isFixed = parents.Contains(volume.Uuid) || volume.Slot?.Role == VolumeRole.Shared;
+            var isFixed = readOnly.Contains(volume.Uuid) || volume.Slot?.Role == VolumeRole.Shared || volume.Slot?.IsSnapshot() == true;
             var bytes = isFixed ? volume.AllocatedBytes : Math.Max(volume.AllocatedBytes, maxBytes(volume));
             total += promised.Remove(volume.Uuid, out var future) ? Math.Max(bytes, future) : bytes;
         }
@@ -26,17 +27,39 @@ sealed class SpacePromises
         return total + promised.Values.Sum();
     }
 
-    /// <summary>Records a promise until the result is disposed.</summary>
-    /// <param name="check">Receives the promises without and with the new one, and throws to refuse it. Checks are serialized.</param>
-    public IDisposable Add(SpacePromise promise, Action<IReadOnlyList<SpacePromise>, IReadOnlyList<SpacePromise>> check)
+    /// <summary>Refuses a change that raises the total and leaves it above the limit. Any other change passes.</summary>
+    /// <param name="finalBytes">The total with the change.</param>
+    /// <param name="what">What is not done, such as "volume X was not created".</param>
+    public static void Check(PoolSpace now, long finalBytes, string what)
+    {
+        if (now.PromiseLimitBytes is { } limit && finalBytes > limit && finalBytes > now.PromisedBytes)
+        {
+            throw Refusal.NoSpace(
+                $"{what}: the volumes of this pool can grow to {SizeText.Format(now.PromisedBytes)}, or {SizeText.Format(finalBytes)} with "
+                + $"this change; an over-commit of {now.Rules.OvercommitPercent} % of {SizeText.Format(now.SizeBytes)} allows "
+                + $"{SizeText.Format(limit)}. Delete volumes, enlarge the pool, or raise the limit with 'spm domain set --overcommit'.");
+        }
+    }
+
+    /// <summary>Checks a promise, and counts it until the result is disposed. Checks are serialized.</summary>
+    /// <param name="read">Reads the volumes once, and returns a function that gives the pool's space with some promises.</param>
+    /// <exception cref="Refusal">The over-commit limit does not allow it.</exception>
+    public IDisposable Add(SpacePromise promise, SpaceTags rules, Func<SpaceWith> read, string what)
     {
         lock (pending)
         {
-            check(pending, [.. pending, promise]);
+            if (rules.OvercommitPercent is not null)
+            {
+                var spaceWith = read();
+                Check(spaceWith(pending), spaceWith([.. pending, promise]).PromisedBytes, what);
+            }
             pending.Add(promise);
         }
         return new Entry(pending, promise);
     }
+
+    static bool IsTemporary(VolumeInfo volume) =>
+        volume.Mark?.Kind == LiveKind.Spare || volume.Slot?.IsSnapshot() == true && volume.Slot.IsTemporary();
 
     sealed class Entry(List<SpacePromise> pending, SpacePromise promise) : IDisposable
     {

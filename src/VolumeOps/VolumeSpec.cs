@@ -26,14 +26,17 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// <summary>
     /// The volume is created as a snapshot, so that its image keeps a single top until <see cref="Images.DiskReplacement"/> promotes it.
     /// </summary>
-    public bool IsReplacement { get; init; }
+    public bool IsReplacement => Replaces is not null;
+
+    /// <summary>The top whose disk gets this volume as its new content.</summary>
+    public Guid? Replaces { get; init; }
 
     public string Name => Uuid.ToString();
 
-    /// <summary>
-    /// The volume is the overlay of a compaction. Its parent is about to be deleted, so it adds nothing to the over-commit.
-    /// </summary>
-    public bool IsCompaction => Mark is { Kind: LiveKind.Overlay, Text: SnapshotLabel.Compaction };
+    /// <summary>Names the volume in a message, with its alias if it has one: a user does not know the UUID of a new layer.</summary>
+    public string Called => Slot(Guid.Empty, DateTimeOffset.UnixEpoch).Alias is { } alias ? $"volume {Name} ('{alias}')" : $"volume {Name}";
+
+    bool IsCompaction => Mark is { Kind: LiveKind.Overlay, Text: SnapshotLabel.Compaction };
 
     /// <summary>The overlay of a compaction has none, because QEMU before 8.2 aborts when it pulls into a partly written cluster.</summary>
     public bool HasSubclusters(SpaceTags rules) => rules.UsesSubclusters && !IsCompaction;
@@ -41,7 +44,7 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
     /// <inheritdoc cref="CreateVolumeRequest.Devices"/>
     public IReadOnlyList<string>? Devices { get; init; }
 
-    LiveMark? Mark => LiveMark.Of(Slot(Guid.Empty, DateTimeOffset.UnixEpoch));
+    public LiveMark? Mark => LiveMark.Of(Slot(Guid.Empty, DateTimeOffset.UnixEpoch));
 
     public SpaceUse UseFor(ImageOrigin origin) =>
         origin is ImageOrigin.Arrival || IsCompaction || Mark?.Kind is LiveKind.Spare or LiveKind.Arrival
@@ -94,7 +97,10 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
             format == VolumeFormat.Cow ? CowSizes.RoundCapacity(request.VirtualSizeBytes, request.Flat)
                 : CowSizes.RawBytes(request.VirtualSizeBytes, extentBytes),
             request.Alias,
-            request.NoZero) { IsFlat = request.Flat, IsReplacement = request.Replaces is not null, Guest = request.Guest };
+            request.NoZero)
+        {
+            IsFlat = request.Flat, Guest = request.Guest, Replaces = Guid.TryParse(request.Replaces, out var former) ? former : null,
+        };
         if (wanted.Alias is { } alias)
         {
             // Validate the alias before any extent is allocated.

@@ -14,12 +14,19 @@ public static class SnapshotLabel
     /// <summary>The temporary snapshot of <c>spm volume compact</c>.</summary>
     public const string Compaction = "spm-compact";
 
+    /// <summary>The temporary snapshots of a clone and of a LUN's drain. A number follows if the name is taken.</summary>
+    public const string Clone = "spm-clone", Drain = "spm-drain";
+
     /// <summary>The start of the name of the content that a restore has replaced.</summary>
     public const string Replaced = "replaced-";
 
     private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING";
 
     public static bool IsSnapshot(this VolumeSlot slot) => slot.Other(TimeKey) is not null;
+
+    /// <summary>Whether an operation would give this name to its own snapshot. Only the label permits deleting one.</summary>
+    public static bool IsTemporaryName(string name) =>
+        name == Compaction || name.StartsWith(Clone, StringComparison.Ordinal) || name.StartsWith(Drain, StringComparison.Ordinal);
 
     public static long? TakenAt(this VolumeSlot slot) =>
         long.TryParse(slot.Other(TimeKey), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) ? seconds : null;

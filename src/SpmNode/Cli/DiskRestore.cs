@@ -120,31 +120,29 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         return restored;
     }
 
-    /// <summary>Copies on local storage share their blocks, so only the import takes time and space.</summary>
+    /// <summary>On local storage the disk keeps its volume UUID, so the previous content gets the new one.</summary>
     async Task<VolumeReply> ReplaceLocalAsync(RestoreTarget home, VolumeReply disk)
     {
-        var name = disk.Alias ?? disk.Volume;
-        if (disk.ActiveOn is not [])
-        {
-            throw Refusal.Conflict($"'{name}' is active. Shut its guest down, and deactivate it first.");
-        }
-        var suffix = $"{Guid.NewGuid()}"[..8];
-        var staged = await ImportAsync(home, NewVolume($"{name}@restored-{suffix}"));
+        var request = NewVolume(null) with { Replaces = disk.Volume };
+        VolumeReply restored;
         try
         {
-            if (disk.State != "lost")
-            {
-                NotePrevious((await home.AskAsync(NewVolume($"{name}@replaced-{suffix}") with { Source = disk.Volume })).Volume);
-            }
-            await home.AskAsync(new DeleteVolumeRequest(disk.Volume));
-            var restored = await home.AskAsync(NewVolume(disk.Alias) with { Volume = disk.Volume, Source = staged.Volume });
-            await home.AskAsync(new DeleteVolumeRequest(staged.Volume));
-            return restored;
+            restored = await ImportAsync(home, request);
         }
-        catch (Refusal failed)
+        catch (Refusal older) when (older.Code == RefusalCode.Unsupported && older.Message.Contains("'replaces'", StringComparison.Ordinal))
         {
-            throw new Refusal(failed.Code, $"{failed.Message} Delete the leftover volume {staged.Volume}, and repeat the command.");
+            throw Refusal.Unsupported("the domain's node still runs an earlier release. Restart it, and repeat the command.");
         }
+        if (disk.State != "lost")
+        {
+            NotePrevious(request.Volume);
+        }
+        if (restored.Resets == true)
+        {
+            Note("warning: the next activation resets the disk to its template. To keep the restored content, run: "
+                + $"spm volume set {Shell.Word(restored.Volume)} --reset off");
+        }
+        return restored;
     }
 
     static void NotePrevious(string volume) =>

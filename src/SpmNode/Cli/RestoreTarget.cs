@@ -32,11 +32,5 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
             DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout);
     }
 
-    public async Task<T> AskAsync<T>(IPoolRequest<T> request)
-    {
-        await using var pool = Place?.OpenOffline(Wait) ?? TokenClient.OfUser(Url!);
-        return await pool.AskAsync(request, new Progress<double>());
-    }
-
     public IFileTransfer OpenTransfer() => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(Url!);
 }

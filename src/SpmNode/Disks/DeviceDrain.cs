@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.SpmNode.Disks;
@@ -8,7 +9,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
 {
     public const string Kind = "drain-device";
 
-    static readonly TemporarySnapshot Snapshot = new("spm-drain");
+    static readonly TemporarySnapshot Snapshot = new(SnapshotLabel.Drain);
 
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];

@@ -1,9 +1,11 @@
+using OvirtSpm.Formats.Volume;
+
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Copies a disk or one of its snapshots. A guest writes to a temporary snapshot meanwhile.</summary>
 sealed class DiskClone(DiskRunner runner)
 {
-    static readonly TemporarySnapshot Snapshot = new("spm-clone");
+    static readonly TemporarySnapshot Snapshot = new(SnapshotLabel.Clone);
 
     public async Task<VolumeReply> RunAsync(CloneDiskRequest asked)
     {

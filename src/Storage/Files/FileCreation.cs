@@ -100,8 +100,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
         var (rules, what) = (term.SpaceRules, $"volume {wanted.Name} was not created");
-        using var promised = wanted.IsCompaction ? null
-            : rules.Promise(wanted.Uuid, wanted.MaximumBytes(FileSpaceRules.UnitBytes), what, wanted.Parent);
+        using var promised = work.Promise(SpacePromise.Of(wanted, work), $"{wanted.Called} was not created");
         await rules.RefuseFullAsync(
             preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
         var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);

@@ -37,26 +37,12 @@ sealed class FileSpaceRules(FileTerm term)
         }
     }
 
-    /// <summary>Counts a volume's future size against the over-commit limit, until the result is disposed.</summary>
-    /// <param name="parent">A volume that becomes read-only as a result, and so stops growing.</param>
-    /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
-    public IDisposable Promise(Guid volume, long bytes, string what, Guid parent = default) =>
-        promises.Add(new(volume, bytes, parent), (before, after) =>
-        {
-            if (term.Settings.Space.OvercommitPercent is { } percent)
-            {
-                var (size, volumes) = (term.Space.SizeBytes, term.Volumes.All);
-                var (now, then) = (Promised(volumes, before), Promised(volumes, after));
-                var limit = (long)((Int128)size * percent / 100);
-                if (then > limit && then > now)
-                {
-                    throw Refusal.NoSpace(
-                        $"{what}: the volumes of this pool may grow to {SizeText.Format(now)}, with this change to "
-                        + $"{SizeText.Format(then)}; an over-commit of {percent} % of {SizeText.Format(size)} allows "
-                        + $"{SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
-                }
-            }
-        });
+    /// <inheritdoc cref="ImageWork.Promise"/>
+    public IDisposable Promise(SpacePromise promise, string what) => promises.Add(promise, term.Settings.Space, () =>
+    {
+        var volumes = term.Volumes.All;
+        return pending => Of(term.Space, term.Settings.Space, Promised(volumes, pending));
+    }, what);
 
     static long Promised(IReadOnlyCollection<VolumeInfo> volumes, IReadOnlyList<SpacePromise> pending) =>
         SpacePromises.TotalBytes(volumes, volume => volume.Slot is { } slot ? MaxBytes(slot) : 0, pending);

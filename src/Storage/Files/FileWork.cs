@@ -153,7 +153,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             volume, slot => (slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacityBytes) }).WithNextGeneration());
     }
 
-    public override IDisposable Promise(Guid volume, long bytes, string what) => term.SpaceRules.Promise(volume, bytes, what);
+    public override IDisposable Promise(SpacePromise promise, string what) => term.SpaceRules.Promise(promise, what);
 
     /// <summary>
     /// F1: replaces the metadata file by a rename. A template also has one in each derived disk's directory; the one in its own directory

@@ -19,9 +19,9 @@ sealed class LocalCreation(
         {
             throw Refusal.Invalid("a volume is based on a parent or is a copy, not both.");
         }
-        if (request.Replaces is not null)
+        if (request.Replaces is not null && outside is null)
         {
-            throw Refusal.Unsupported("'replaces' is only for domains on a LUN or in a directory.");
+            throw Refusal.Invalid("'replaces' applies only to uploads.");
         }
         if (request.Flat)
         {
@@ -40,6 +40,11 @@ sealed class LocalCreation(
             throw Refusal.Invalid("--now requires a template that has not been fetched: specify it with --parent.");
         }
         request = outside is null ? request : ImageOrigin.Filled(request, outside);
+        if (request.Replaces is { } replaced)
+        {
+            return await new LocalReplacement(store, space, contents, locks, clock).RunAsync(
+                (await find(replaced)).Uuid, uuid, NotesOf(request, uuid, null).SizeBytes, outside!, check, progress, stop);
+        }
         // A copy is a snapshot, too: it shares blocks with its source until either is written.
         var origin = (request.Parent ?? request.Source) is { } reference ? await find(reference) : null;
         using var locked = locks.Take([uuid]);

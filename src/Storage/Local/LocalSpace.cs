@@ -44,14 +44,16 @@ sealed class LocalSpace(ILocalStore store)
                     + (space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} is reserved for running guests" : "")
                     + ". Delete volumes, or enlarge it.");
         }
-        if (promisedBytes > 0 && space.PromiseLimitBytes is { } limit && space.PromisedBytes + promisedBytes > limit)
-        {
-            throw Refusal.NoSpace(
-                $"{what}: the volumes of {store.Place} may grow to {SizeText.Format(space.PromisedBytes)}, with this one to {SizeText.Format(space.PromisedBytes + promisedBytes)}; an over-commit of {space.Rules.OvercommitPercent} % allows {SizeText.Format(limit)}. Delete volumes, or raise it with 'spm domain set --overcommit'.");
-        }
+        SpacePromises.Check(space, space.PromisedBytes + promisedBytes, what);
     }
 
-    static long Promised(StoredVolume volume) => !volume.IsThere ? 0 : volume.Notes.IsTemplate ? volume.AllocatedBytes : Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes);
+    /// <summary>The size to which a volume can grow.</summary>
+    public static long Promised(StoredVolume volume) => volume switch
+    {
+        { IsThere: false } => 0,
+        { Notes.IsTemplate: true } or { Notes.IsRetired: true } => volume.AllocatedBytes,
+        _ => Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes),
+    };
 
     sealed class PendingChange(LocalSpace space, long bytes) : IDisposable
     {

@@ -29,6 +29,9 @@ sealed record VolumeNotes(Guid Uuid, VolumeContent Content, long SizeBytes)
     /// <summary>The volume is a read-only template.</summary>
     public bool IsTemplate { get; init; }
 
+    /// <summary>The volume is the content that a restore has replaced. The over-commit limit counts only its allocation.</summary>
+    public bool IsRetired { get; init; }
+
     /// <summary>The source of a template that is fetched from outside the domain.</summary>
     public TemplateOrigin? From { get; init; }
 

@@ -23,7 +23,7 @@ static class ThinTags
     public const string Domain = "SPM_THIN_", Pool = "SPM_POOL_", Volume = "SPM_VOLUME_", Known = "SPM_KNOWN_", Unfinished = "SPM_UNFINISHED";
 
     const string Prefix = "SPM_", Turn = "TURN", Alias = "ALIAS", Description = "DESCRIPTION", Created = "CREATED", Origin = "ORIGIN",
-        Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE",
+        Template = "SPM_TEMPLATE", Whole = "SPM_WHOLE", Retired = "SPM_RETIRED",
         Resets = "SPM_RESETS", Linked = "SPM_LINKED", From = "FROM", Format = "FORMAT", AllowDevices = "SPM_ALLOW_DEVICES", Size = "SIZE", Edition = "EDITION";
 
     /// <summary>The maximum length of the value in one tag. Some versions of lvm2 allow more, but that cannot be relied on.</summary>
@@ -41,6 +41,7 @@ static class ThinTags
         Add(tags, Edition, notes.Edition);
         AddIf(tags, Template, notes.IsTemplate);
         AddIf(tags, Whole, notes.IsWhole);
+        AddIf(tags, Retired, notes.IsRetired);
         AddIf(tags, Resets, notes.Resets);
         AddIf(tags, Linked, notes.IsLinked);
         AddIf(tags, AllowDevices, notes.From is { AllowDevices: true });
@@ -57,6 +58,7 @@ static class ThinTags
         Origin = Guid.TryParse(ValueOf(tags, Origin), out var origin) ? origin : Guid.Empty,
         IsTemplate = tags.Contains(Template),
         IsWhole = tags.Contains(Whole),
+        IsRetired = tags.Contains(Retired),
         Resets = tags.Contains(Resets),
         IsLinked = tags.Contains(Linked),
         Edition = ValueOf(tags, Edition),

@@ -27,7 +27,7 @@ sealed class DiskReplacement(ImageWork work)
         var created = await create(request with
         {
             Image = $"{disk.Image}", Alias = DiskAlias.Of(SnapshotLabel.Describe(disk, $"restored-{uuid.ToString()[..8]}")),
-            Flat = disk.IsFlat(),
+            Flat = disk.IsFlat(), Replaces = former.Name,
         });
         using var lockedNew = work.Locks.Take([uuid]);
         VolumeSlot Promoted(VolumeSlot slot) => slot.AsTop() with { Description = disk.Description, DiskType = disk.DiskType };

@@ -88,9 +88,12 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         return volume;
     }
 
-    public static IDisposable Promise(ImageWork work, VolumeInfo volume, long capacityBytes) => work.Promise(
-        volume.Uuid, CowSizes.MaximumBytes(Resized(volume.Slot!, capacityBytes).ContentBytes(), work.ExtentBytes),
-        $"volume {volume.Name} was not resized");
+    public static IDisposable Promise(ImageWork work, VolumeInfo volume, long capacityBytes)
+    {
+        var slot = Resized(volume.Slot!, capacityBytes);
+        var bytes = slot.Format == VolumeFormat.Raw ? capacityBytes : CowSizes.MaximumBytes(slot.ContentBytes(), work.ExtentBytes);
+        return work.Promise(new(volume.Uuid, bytes), $"volume {volume.Name} was not resized");
+    }
 
     static VolumeSlot Resized(VolumeSlot slot, long capacityBytes) => (slot with { CapacityBytes = capacityBytes }).WithNextGeneration();
 

@@ -83,8 +83,10 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>Enlarges a held raw volume with zeros. The capacity is recorded last, so an interrupted call can be repeated.</summary>
     public abstract Task<VolumeInfo> GrowRawAsync(VolumeInfo volume, long capacityBytes);
 
-    /// <exception cref="Refusal">The over-commit limit does not allow the volume this maximum size.</exception>
-    public abstract IDisposable Promise(Guid volume, long bytes, string what);
+    /// <summary>Counts an operation against the over-commit limit. Dispose of the result once the metadata reflects its outcome.</summary>
+    /// <param name="what">What is not done, such as "volume X was not created".</param>
+    /// <exception cref="Refusal">The limit does not allow it.</exception>
+    public abstract IDisposable Promise(SpacePromise promise, string what);
 
     /// <summary>Updates the volume's slot with one atomic write.</summary>
     public abstract Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change);

@@ -19,6 +19,9 @@ public sealed class VolumeRemovalTests
         var refusal = await Assert.ThrowsAsync<Refusal>(() => term.Removal.DeleteAsync($"{volume}"));
         Assert.Equal(RefusalCode.Conflict, refusal.Code);
         Assert.Contains("host 7", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("spm host confirm-dead 7", refusal.Message, StringComparison.Ordinal);
+        var held = await Assert.ThrowsAsync<Refusal>(() => term.Work.HoldAsync([term.Work.Find(volume)!]));
+        Assert.Contains("spm host confirm-dead 7", held.Message, StringComparison.Ordinal);
         Assert.Equal("ready", Assert.Single(await TestDomain.VolumesAsync(term.Lun)).State);
         await term.MapsOf(7).SetAsync(slot, ActivationMode.Inactive, 1);
         Assert.Equal(128L << 20, (await term.Removal.DeleteAsync($"{volume}")).FreedBytes);

@@ -50,32 +50,12 @@ sealed class SpaceRules(VolumeTable volumes)
         };
     }
 
-    /// <summary>
-    /// Counts a volume's future size against the over-commit limit. Dispose of the result once the metadata reflects that size.
-    /// </summary>
-    /// <param name="volume">The volume, which may have only one promise at a time.</param>
-    /// <param name="bytes">The maximum total size that the volume may need.</param>
-    /// <param name="parent">A volume that becomes read-only as a result, and so stops growing; empty for none.</param>
-    /// <param name="what">What is not done, e.g. "volume X was not created".</param>
-    /// <exception cref="Refusal">The pool's over-commit limit does not allow it.</exception>
-    public IDisposable Promise(Guid volume, long bytes, Guid parent, string what) =>
-        promises.Add(new(volume, bytes, parent), (before, after) =>
-        {
-            if (SpaceTags.Parse(volumes.Group.Tags).OvercommitPercent is null)
-            {
-                return;
-            }
-            var view = volumes.View();
-            var now = PromisedBytes(view, before);
-            var then = Of(view.Group, view.Domain.Devices, PromisedBytes(view, after));
-            if (then.PromiseLimitBytes is { } limit && then.PromisedBytes > limit && then.PromisedBytes > now)
-            {
-                throw Refusal.NoSpace(
-                    $"{what}: the volumes of this pool can grow to {SizeText.Format(now)}, or {SizeText.Format(then.PromisedBytes)} with " +
-                    $"this change; an over-commit of {then.Rules.OvercommitPercent} % of {SizeText.Format(then.SizeBytes)} allows " +
-                    $"{SizeText.Format(limit)}. Delete volumes, add a device, or raise the limit with 'spm domain set --overcommit'.");
-            }
-        });
+    /// <inheritdoc cref="ImageWork.Promise"/>
+    public IDisposable Promise(SpacePromise promise, string what) => promises.Add(promise, SpaceTags.Parse(volumes.Group.Tags), () =>
+    {
+        var view = volumes.View();
+        return pending => Of(view.Group, view.Domain.Devices, PromisedBytes(view, pending));
+    }, what);
 
     /// <summary>
     /// Sums the allocated sizes of parents, templates and volumes being deleted, and the maximum sizes of all other volumes.

@@ -118,8 +118,7 @@ sealed class VolumeCreation(
         {
             ImageWork.RefuseOverfull(parent, "cannot become a parent", slot => slot with { Role = VolumeRole.Internal });
         }
-        using var promised = wanted.IsCompaction ? null : term.Space.Promise(
-            wanted.Uuid, wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes), wanted.Parent, $"volume {wanted.Name} was not created");
+        using var promised = work.Promise(SpacePromise.Of(wanted, work), $"{wanted.Called} was not created");
         if (origin is ImageOrigin.On { IsKept: false, Parent: { Slot.Role: VolumeRole.Leaf } held } && work.ChildrenOf(held).Count == 0)
         {
             await work.TryReduceReadOnlyAsync(held);

@@ -205,7 +205,7 @@ sealed class VolumeExtension(
             EndLater(resumed, OperationOutcome.Undone);
             throw;
         }
-        using var promised = resumed is null ? term.Space.Promise(volume.Uuid, after, Guid.Empty, $"volume {volume.Name} was not extended") : null;
+        using var promised = resumed is null ? term.Space.Promise(new(volume.Uuid, after), $"volume {volume.Name} was not extended") : null;
         var operation = resumed ?? term.Journal.Begin(OperationKind.ExtendRaw, id, volume.Uuid, before, after);
         try
         {

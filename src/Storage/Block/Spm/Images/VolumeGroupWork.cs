@@ -44,10 +44,8 @@ sealed class VolumeGroupWork(
             {
                 if (table.UsersOf(volume.Tags.Slot!.Value).Where(user => user.Host != maps.HostId).ToList() is [var other, ..] all)
                 {
-                    throw Refusal.Blocked(other.Use == SlotUse.Unreadable
-                        ? $"the activation map of {await hostName(other.Host)} cannot be read, so volume {volume.Name} counts as in use there."
-                        : $"volume {volume.Name} is active on {await hostName(other.Host)}; deactivate it there first.",
-                        SlotUser.Fenceable(all));
+                    throw Refusal.Blocked(
+                        $"volume {volume.Name} {VolumeUsers.Explain(other, await hostName(other.Host))}", SlotUser.Fenceable(all));
                 }
                 // Reread the slot while holding the entry, because the cached copy may be stale.
                 await term.Volumes.RefreshSlotAsync(volume.Tags.Slot.Value);
@@ -108,7 +106,7 @@ sealed class VolumeGroupWork(
         return await WriteSlotAsync(volume, slot => slot with { CapacityBytes = Math.Max(slot.CapacityBytes, capacityBytes) });
     }
 
-    public override IDisposable Promise(Guid volume, long bytes, string what) => term.Space.Promise(volume, bytes, Guid.Empty, what);
+    public override IDisposable Promise(SpacePromise promise, string what) => term.Space.Promise(promise, what);
 
     public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
