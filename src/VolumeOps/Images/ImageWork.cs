@@ -134,6 +134,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     /// <summary>R24: records that a guest's task took effect, so that its request is not executed again for the stopped disk.</summary>
     public void Remember(ulong operation, Guid volume) => journal.Keep(RequestMemory.NoteOf(RequestId.OfOperation(operation), volume));
 
+    public bool Remembers(ulong operation) => journal.Find(RequestId.OfOperation(operation)).Answer is not null;
+
     /// <summary>Hands the operation, if it is still open, to the recovery of this SPM or the next.</summary>
     public void Leave(JournalRecord.Begun operation) => journal.Leave(operation);
 

@@ -47,6 +47,7 @@ sealed class LiveOperations
         {
             if (step is not LiveStep.End end)
             {
+                RefuseRepeated(step, operation);
                 fresh.Add(operation);
                 return marking.BeginAsync(step, new LiveMark(LiveKind.Unknown, host, operation));
             }
@@ -101,6 +102,15 @@ sealed class LiveOperations
     }
 
     public Task RecoverOnceAsync() => EndIdleAsync(Open());
+
+    /// <summary>R24: a node starts a guest's task without asking about its request id if there is no SPM, or if it is older.</summary>
+    void RefuseRepeated(LiveStep step, ulong operation)
+    {
+        if (step is LiveStep.Overlays or LiveStep.Join or LiveStep.Enlarge && work.Remembers(operation))
+        {
+            throw Refusal.Conflict("this request has already taken effect, and was not executed again. Use a new request id.");
+        }
+    }
 
     ulong NewOperation() => BitConverter.ToUInt64(RandomIdentity.Bytes(choice, sizeof(ulong)));
 

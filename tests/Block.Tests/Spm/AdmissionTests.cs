@@ -227,5 +227,9 @@ public sealed class AdmissionTests : IAsyncLifetime
             await map.SetAsync(top.Tags.Slot!.Value, ActivationMode.Inactive, 1);
         }
         await pool.AskAsync(new LiveStep.End(LiveEnding.Settled) { Task = task });
+
+        var repeated = new LiveStep.Overlays("again", [new NewLayer(top.Uuid, Guid.NewGuid(), 0)]) { Task = task };
+        var refused = await Assert.ThrowsAsync<Refusal>(() => pool.AskAsync(repeated));
+        Assert.Contains("already taken effect", refused.Message, StringComparison.Ordinal);
     }
 }
