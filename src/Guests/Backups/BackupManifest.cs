@@ -33,6 +33,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>Identifies the disk within its image, across renames. Earlier releases use the alias.</summary>
     public string? Series { get; init; }
 
+    /// <summary>R52: the disk's id, which differs from its image for a branch; null from earlier releases.</summary>
+    public string? Disk { get; init; }
+
     /// <summary>The disk's top volume; null from earlier releases.</summary>
     public string? Volume { get; init; }
 
@@ -46,6 +49,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
 
     /// <summary>The version of a stopped disk's content, as in <see cref="TransferReply.Version"/>.</summary>
     public string? ContentVersion { get; init; }
+
+    /// <summary>Whether the volume belongs to the disk that was backed up. Without both ids, the image has to do.</summary>
+    public bool IsOf(VolumeReply volume) => Disk is not null && volume.Disk is not null ? volume.Disk == Disk : volume.Image == Image;
 
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
@@ -117,7 +123,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             return text.Length <= LongestBytes
                 && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
-                && Guid.TryParse(read.Image, out _)
+                && Guid.TryParse(read.Image, out _) && Guid.TryParse(read.Disk ?? read.Image, out _)
                 ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)

@@ -21,6 +21,10 @@ static class PortableXml
     public static Guid? IdOf(DomainDisk disk) =>
         Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("disk"), out var id) ? id : ImageOf(disk);
 
+    /// <summary>Earlier releases identify a disk that shares its image only by its alias.</summary>
+    public static bool IsBranchWithoutId(DomainDisk disk) =>
+        disk.Element.Element("source") is { } source && source.Attribute("branch") is not null && source.Attribute("disk") is null;
+
     public static string? AliasOf(DomainDisk disk) => (string?)disk.Element.Element("source")?.Attribute("alias");
 
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>

@@ -65,7 +65,10 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
             var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
             if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
             {
-                return isDisk || disk.Xml.ReadOnly ? volume : disks.TopOf(volume) ?? volume;
+                // Release 1.1.0 put the top's UUID into the path of a disk that had a branch. A snapshot's own path contains '@'.
+                var followsDisk = !isDisk || disks.PartOf(volume) == DiskPart.Snapshot
+                    && !Path.GetFileName(disk.Layers.First().Path).Contains('@', StringComparison.Ordinal);
+                return followsDisk && !disk.Xml.ReadOnly ? disks.TopOf(volume) ?? volume : volume;
             }
         }
         return null;
@@ -82,7 +85,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
             + $"Remove it with 'virsh detach-disk {Shell.Word(domain.Name)} {Shell.Word(disk.Xml.Target)} --config'.");
         var (chain, disks) = (GuestDisk.Chain(top, all), DiskMap.Of(all));
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
-            id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top));
+            id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top) || chain.Any(one => one.Uuid == id));
         foreach (var (depth, (name, layer)) in disk.Names.Zip(disk.Layers).Index())
         {
             var volume = chain.ElementAtOrDefault(depth);

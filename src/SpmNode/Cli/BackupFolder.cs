@@ -55,7 +55,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 + ", then repeat the command.");
         }
         RequireListed();
-        await GuestBackup.WriteAsync(node, path, written.ConvertAll(one => one.Manifest.Image), isUnattended: plans is not null);
+        await GuestBackup.WriteAsync(node, path, written.ConvertAll(one => one.Manifest), isUnattended: plans is not null);
         return [.. written.Select(one => one.Reply)];
 
         async Task<int> RestartAsync()
@@ -237,7 +237,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 Number = plan?.Number, Host = host, FileBytes = new FileInfo(targets[^1].Path).Length,
                 After = [.. earlier.Take(BackupOrder.Recorded).Select(one => one.Manifest.Id)],
                 Series = earlier is [var newest, ..] ? newest.Series : $"{Guid.NewGuid()}", Volume = volume.Volume,
-                Format = volume.Format, Flat = volume.Flat, Domain = domain, ContentVersion = version,
+                Format = volume.Format, Flat = volume.Flat, Domain = domain, ContentVersion = version, Disk = volume.Disk,
             },
             new BackupReply(disk.Volume, disk.Alias, work.Checkpoint, since, file, disk.SizeBytes, read, reason)));
     }

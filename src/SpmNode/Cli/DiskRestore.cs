@@ -23,8 +23,8 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
             return await (disk.Protected == true ? throw DiskProtection.Refuse(disk.Alias, disk.Volume, "cannot be replaced")
                 : home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
         }
-        // Two disks with one image UUID would have the same path.
-        var obstacle = volumes.Find(one => one.Image == backup.Image && (VolumePart.IsTop(one) || one.Role == "template")) is { } there
+        // Two disks with one id would have the same path.
+        var obstacle = volumes.Find(one => backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there
             ? $"'{there.Alias ?? there.Volume}' has the original's image UUID"
             : others.FirstOrDefault(other => other.Value is null) is { } silent
                 ? $"the original may still exist in domain '{silent.Domain.Name}', which is attached but does not respond" : null;
@@ -56,11 +56,11 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
         new($"{Guid.NewGuid()}", null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
 
-    /// <remarks>The image UUID alone does not identify a disk, because a clone of one of its snapshots shares it.</remarks>
+    /// <remarks>A backup of an earlier release has only the image UUID, which a branch shares with its original.</remarks>
     (RestoreTarget Home, VolumeReply Disk)? FindDisk(List<RestoreTarget> domains)
     {
         bool Matches(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
-            : top.Image == backup.Image && (top.Alias == backup.Alias || top.Volume == backup.Volume);
+            : backup.IsOf(top) && (top.Alias == backup.Alias || top.Volume == backup.Volume);
         return domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches).Select(top => (home, top))).ToList() switch
         {
             [] => null,
@@ -75,12 +75,15 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     {
         var isNameTaken = alias is null && backup.Alias is not null && volumes.Exists(one => one.Alias == backup.Alias);
         var request = NewVolume(isNameTaken ? null : alias ?? backup.Alias, backup.Format);
+        // R52: a branch returns as an image of its own, under its id.
+        var image = backup.Disk ?? backup.Image;
         // On local storage, the volume UUID is the image UUID. Elsewhere, keep the volume UUID too, because NBD guests refer to it.
-        var uuid = target.IsLocal ? backup.Image : backup.Volume == backup.Image ? null : backup.Volume;
+        var uuid = backup.Volume == image ? null : backup.Volume;
+        uuid = target.IsLocal ? image : uuid;
         var restored = await ImportAsync(target, request with
         {
             Volume = uuid is null || volumes.Exists(one => one.Volume == uuid) ? request.Volume : uuid,
-            Image = backup.Image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
+            Image = image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
         });
         Note("the original is gone, so the restored disk has its image UUID"
             + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));

@@ -68,8 +68,10 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
     {
         var definition = copyName is null ? archive.Definition : PortableXml.Edit(archive.Definition, Rename);
         await node.StepAsync(new(DefinitionAction.CheckVacancy, name, $"{definition.Root}"));
-        var images = PortableXml.WritableDisks(definition).Select(disk => $"{PortableXml.ImageOf(disk)}").ToList();
-        if (copyName is null && Volumes.FirstOrDefault(one => images.Contains(one.Image) && one.ActiveOn is not []) is { } used)
+        bool IsOriginal(VolumeReply volume) => PortableXml.WritableDisks(definition).Any(disk =>
+            volume.Disk is null || PortableXml.IsBranchWithoutId(disk)
+                ? volume.Image == $"{PortableXml.ImageOf(disk)}" : volume.Disk == $"{PortableXml.IdOf(disk)}");
+        if (copyName is null && Volumes.FirstOrDefault(one => one.ActiveOn is not [] && IsOriginal(one)) is { } used)
         {
             throw Refusal.Conflict($"the original guest may be running: its disk '{used.Alias}' is active on "
                 + $"{string.Join(", ", DiskSummary.HostsOf(used))}. Stop it, or restore a copy with --name.");

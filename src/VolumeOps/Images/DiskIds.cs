@@ -45,7 +45,8 @@ static class DiskIds
             return wanted;
         }
         var disks = DiskMap.Of(work.Volumes);
-        var id = disks.TopsIn(wanted.Image) is [] ? (Guid?)null : wanted.Uuid;
+        var isImageClaimed = disks.TopsIn(wanted.Image).Any(top => (top.Slot.DiskId() ?? wanted.Image) == wanted.Image);
+        var id = isImageClaimed ? wanted.Uuid : (Guid?)null;
         if (origin is ImageOrigin.On { Parent: { Slot.Role: not VolumeRole.Shared } parent })
         {
             id = disks.LabelForOverlay(parent, wanted.Uuid, wanted.Alias);
