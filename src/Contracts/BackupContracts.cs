@@ -13,6 +13,10 @@ public sealed record BackupLocation(string Machine, string Path, string MountPoi
 /// <summary>Identifies a disk across snapshots and merges. The clones of a snapshot share its image, so the alias counts too.</summary>
 public sealed record BackedUpDisk(string Image, string? Alias = null)
 {
+    /// <summary>In a backup directory: the disk's id if that is not its image, so that a branch never continues another's series.</summary>
+    [System.Text.Json.Serialization.JsonIgnore]
+    public string? Branch { get; init; }
+
     public static BackedUpDisk Of(VolumeReply volume) => new(volume.Image, volume.Alias);
 
     public override string ToString() => Alias ?? Image;

@@ -56,12 +56,12 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
     public async Task AdmitDepartureAsync(string reference)
     {
         await ShortPrefixRule.CheckAsync(pool, reference);
-        await RememberNameAsync(await TryResolveAsync(reference));
+        await RememberNamesAsync(await TryResolveAsync(reference));
     }
 
     static bool MayEndName(IPoolRequest request) => request is DeleteVolumeRequest or ForgetTemplateRequest or LiveStep.Departure
-        or LiveStep.Join or VolumeChange.Rename or VolumeChange.Merge or VolumeChange.Collapse
-        or VolumeChange.Set { Description: not null };
+        or LiveStep.Join or VolumeChange.Rename or VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Revert
+        or VolumeChange.DeleteSnapshot or VolumeChange.Set { Description: not null } or CreateVolumeRequest { Replaces: not null };
 
     async Task<TReply> AdmitAsync<TReply>(IPoolRequest<TReply> request, Func<IPoolRequest<TReply>, Task<TReply>> act)
     {
@@ -81,7 +81,7 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
         {
             if (MayEndName(request))
             {
-                await RememberNameAsync(target);
+                await RememberNamesAsync(target);
             }
             return await act(target is null ? request : (IPoolRequest<TReply>)RequestTargets.Resolved(request, target));
         });
@@ -124,13 +124,23 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
         }
     }
 
-    /// <summary>Stores a name that could pass for a UUID prefix, before its disk loses it.</summary>
-    async Task RememberNameAsync(VolumeInfo? volume)
+    /// <summary>Stores the names that could pass for a UUID prefix before they are lost. A named parent may go with its disk.</summary>
+    async Task RememberNamesAsync(VolumeInfo? volume)
     {
-        if (volume?.Alias is not { } name || !ShortPrefixRule.MayBePrefix(name))
+        if (volume is null)
         {
             return;
         }
+        var layers = await pool.ImageOfAsync(volume);
+        var chain = OvirtNames.LayersOf(volume, uuid => layers.FirstOrDefault(layer => layer.Uuid == uuid));
+        foreach (var name in chain.Select(layer => layer.Alias).OfType<string>().Where(ShortPrefixRule.MayBePrefix))
+        {
+            await RememberNameAsync(name);
+        }
+    }
+
+    async Task RememberNameAsync(string name)
+    {
         await remembering.WaitAsync();
         try
         {

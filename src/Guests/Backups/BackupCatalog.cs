@@ -73,20 +73,27 @@ sealed partial class BackupCatalog
     public static bool IsImage(string typed, string image) =>
         typed.Length >= ShortestPrefix && image.StartsWith(typed, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The backups of the disks with this alias or image UUID, or else with this former alias; all for null.</summary>
+    /// <summary>The backups of the disks with this alias or id, or else with this former alias or image UUID; all for null.</summary>
     public List<StoredBackup> Named(string? disk)
     {
-        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk || IsImage(disk, one.Disk.Image));
-        var renamed = backups.Where(one => one.Manifest.Alias == disk).Select(one => one.Disk).ToHashSet();
+        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk || IsImage(disk, one.Disk.Branch ?? one.Disk.Image));
+        var renamed = backups.Where(one => one.Manifest.Alias == disk || IsImage(disk ?? "", one.Disk.Image))
+            .Select(one => one.Disk).ToHashSet();
         return current is [] ? backups.FindAll(one => renamed.Contains(one.Disk)) : current;
     }
 
     /// <summary>The name under which a volume's backups are stored: its former one if it was renamed since the last backup.</summary>
     public BackedUpDisk DiskOf(VolumeReply volume)
     {
-        var disk = BackedUpDisk.Of(volume);
-        return !VolumePart.IsTop(volume) || backups.Exists(one => one.Disk == disk) ? disk
-            : backups.DistinctBy(one => one.Disk).FirstOrDefault(one => one.Manifest.Volume == volume.Volume)?.Disk ?? disk;
+        var disk = BackedUpDisk.Of(volume) with { Branch = volume.Disk == volume.Image ? null : volume.Disk };
+        if (!VolumePart.IsTop(volume) || backups.Exists(one => one.Disk == disk))
+        {
+            return disk;
+        }
+        // Earlier releases recorded no id, so the series of a branch is then known only by its alias.
+        bool Continues(StoredBackup newest) =>
+            newest.Manifest.Volume == volume.Volume || newest.Manifest.Disk is null && newest.Disk == BackedUpDisk.Of(volume);
+        return backups.DistinctBy(one => one.Disk).FirstOrDefault(Continues)?.Disk ?? disk;
     }
 
     /// <summary>A disk's backups, the newest first.</summary>

@@ -82,7 +82,7 @@ static class BackupSet
         var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
         var ofDisk = catalog.Named(disk);
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
-        if (found.Select(one => $"'{one.Disk}' ({one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
+        if (found.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
         {
             throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. "
                 + "Select one with --disk, by its name or its UUID.");

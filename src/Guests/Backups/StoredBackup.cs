@@ -5,7 +5,8 @@ namespace OvirtSpm.Guests.Backups;
 sealed record StoredBackup(string File, BackupManifest Manifest)
 {
     /// <summary>The disk's identity. In a catalog, it has the alias that the disk had at its newest backup.</summary>
-    public BackedUpDisk Disk { get; init; } = new(Manifest.Image, Manifest.Alias);
+    public BackedUpDisk Disk { get; init; } =
+        new(Manifest.Image, Manifest.Alias) { Branch = Manifest.Disk == Manifest.Image ? null : Manifest.Disk };
 
     public string Series => Manifest.Series ?? Manifest.Alias ?? "";
 

@@ -135,6 +135,17 @@ public sealed class AdmissionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_name_of_a_parent_that_is_deleted_with_its_overlay_is_never_a_prefix()
+    {
+        await pool.AskAsync(Creation("payroll") with { Volume = Payroll });
+        await pool.AskAsync(Creation("db01"));
+        await pool.AskAsync(Creation("today") with { Parent = "db01" });
+        await pool.AskAsync(new DeleteVolumeRequest("today", WithSnapshots: true));
+
+        Assert.Equal(RefusalCode.NotFound, (await RefusalOfAsync(pool.AskAsync(new DeleteVolumeRequest("db01"))))?.Code);
+    }
+
+    [Fact]
     public async Task A_disk_request_is_recognized_by_its_digest_after_its_step_or_its_sequence_has_run()
     {
         var (single, sequence) = (new RememberRequest(NewId(), Guid.NewGuid()), new RememberRequest(NewId(), Guid.NewGuid()));

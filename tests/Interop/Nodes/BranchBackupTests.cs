@@ -7,7 +7,7 @@ namespace OvirtSpm.Interop.Nodes;
 public sealed class BranchBackupTests
 {
     [Fact]
-    public async Task R52_a_branch_and_its_original_are_restored_under_their_own_ids()
+    public async Task R52_a_branch_and_its_original_keep_their_own_backups_and_ids_also_under_one_name()
     {
         DemoTools.Need("qemu-img");
         await using var cluster = await NodeCluster.InDirectoryAsync(ioTimeout: 3);
@@ -19,10 +19,12 @@ public sealed class BranchBackupTests
         var ids = await IdsAsync();
         await SpmAsync($"backup create db trial --auto --to={backups}");
         await SpmAsync("disk delete db --yes");
-        await SpmAsync("disk delete trial --yes");
+        await SpmAsync("disk rename trial db");
+        await SpmAsync($"backup create db --auto --keep 1 --full-every 1 --to={backups}");
+        await SpmAsync("disk delete db --yes");
 
-        await SpmAsync($"backup restore {backups} --disk trial");
-        await SpmAsync($"backup restore {backups} --disk db");
+        await SpmAsync($"backup restore {backups} --disk {ids[1]} --alias trial");
+        await SpmAsync($"backup restore {backups} --disk {ids[0]}");
 
         Assert.Equal(ids, await IdsAsync());
         Assert.Distinct(ids);
