@@ -7,7 +7,7 @@ namespace OvirtSpm.Contracts;
 /// </param>
 /// <param name="Host">The host that runs it, or ran it last.</param>
 /// <param name="Revision">Changes with the definition.</param>
-/// <param name="Disks">The image UUIDs of its writable disks.</param>
+/// <param name="Disks">The ids of its writable disks, which are their image UUIDs except for branches.</param>
 public sealed record DefinitionReply(
     string Name, Guid Uuid, string Volume, string State, string? Host, string? Revision, IReadOnlyList<string> Disks)
 {

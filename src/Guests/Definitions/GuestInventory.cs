@@ -13,11 +13,11 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, GuestFolder fo
         {
             return [];
         }
-        var images = (await host.Node().AskAsync(new ListVolumesRequest())).ToLookup(volume => volume.Image);
+        var byDisk = (await host.Node().AskAsync(new ListVolumesRequest())).ToLookup(volume => volume.Disk ?? volume.Image);
         var alive = (await host.Node().HostsAsync()).Where(one => one.State is "live" or "unknown").Select(one => one.Name).ToHashSet();
         // A host that fails cannot record that. Afterwards it is silent, or fencing or its reboot has released the disks.
         bool IsInterrupted(DefinitionReply guest) => guest.State == DefinitionReply.Running && (!alive.Contains(guest.Host ?? "")
-            || guest.Disks.Any(disk => images.Contains(disk) && images[disk].All(volume => volume.ActiveOn is [])));
+            || guest.Disks.Any(disk => byDisk.Contains(disk) && byDisk[disk].All(volume => volume.ActiveOn is [])));
         return
         [
             .. guests.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)

@@ -38,7 +38,7 @@ sealed class BackupSelection(
             { Disks: [_, ..] named } => await NamedAsync(named),
             { Guest: { } name } => tops.FindAll(top => GuestOf(top) == name) is [_, ..] found ? found : throw Refusal.NotFound(
                 $"host '{status.Name}' has no running guest '{name}' with disks in this pool. Specify the disks, or use --all."),
-            _ => await OfHostAsync([.. all.Select(disk => disk.Top)], GuestOf),
+            _ => await OfHostAsync(all, GuestOf),
         };
         foreach (var twins in tops.Where(top => top.State == "ready").GroupBy(BackedUpDisk.Of).Where(same => same.Count() > 1))
         {
@@ -70,20 +70,26 @@ sealed class BackupSelection(
         return found;
     }
 
-    async Task<List<VolumeReply>> OfHostAsync(List<VolumeReply> tops, Func<VolumeReply, string?> watchedAs)
+    async Task<List<VolumeReply>> OfHostAsync(IReadOnlyList<DiskSummary> disks, Func<VolumeReply, string?> watchedAs)
     {
+        var tops = disks.Select(disk => disk.Top).ToList();
         var (catalog, defined) = (new BackupCatalog(directory, PlainFile.OpenImage), await LibvirtSourcesAsync());
         var hosts = (await node.HostsAsync()).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
-        // After a rename and a snapshot, only the image connects a disk with its backups.
+        // After a rename and a snapshot, only the id connects a disk with its backups.
         var orphans = catalog.All.Where(one => one.IsAutomatic).ExceptBy(tops.Select(catalog.DiskOf), one => one.Disk).ToList();
         var (chosen, unmatched) = (new List<VolumeReply>(), excluded.ToHashSet());
-        foreach (var top in tops)
+        foreach (var (top, snapshots) in disks)
         {
-            var image = VolumePart.IsTop(top) ? top.Image : null;
-            var guests = defined.Where(guest => guest.Sources.Contains(top.Volume, StringComparison.Ordinal)
-                    || image is not null && guest.Sources.Contains(image, StringComparison.Ordinal))
+            var id = VolumePart.IsTop(top) ? top.Disk ?? top.Image : null;
+            // A path that an earlier release made may have the UUID of a former top.
+            var formerTops = snapshots.Where(one => id is not null && one.Disk == id).Select(one => one.Volume);
+            var uuids = formerTops.Append(top.Volume).Append(id).OfType<string>().ToList();
+            var guests = defined.Where(guest => uuids.Exists(guest.Sources.Contains))
                 .Select(guest => guest.Name).Append(watchedAs(top)).OfType<string>().ToList();
-            var last = (catalog.SeriesOf(catalog.DiskOf(top)).FirstOrDefault() ?? orphans.Find(one => one.Disk.Image == image))?.Manifest;
+            // A guest that an earlier release registered lists a branch by its image. A needless backup is the smaller harm.
+            var mayHaveGuest = guests is not [] || id is not null && defined.Exists(guest => guest.Sources.Contains(top.Image));
+            var orphan = orphans.Find(one => id is not null && one.Manifest.IsOf(top));
+            var last = (catalog.SeriesOf(catalog.DiskOf(top)).FirstOrDefault() ?? orphan)?.Manifest;
             var isOverdue = DateTimeOffset.UtcNow - last?.Taken is { } age && (age > OtherHostsTurn || age < -ClockSkew);
             var matching = excluded.Where(pattern => Matches(pattern, top, guests)).ToList();
             unmatched.ExceptWith(matching);
@@ -93,7 +99,7 @@ sealed class BackupSelection(
                 : IsWrittenHere(top) ? null
                 : top.ActiveOn is not []
                     ? new(top, $"active on {string.Join(", ", DiskSummary.HostsOf(top))}", isOverdue ? last!.Taken : null)
-                : last is null ? (guests is [] ? new(top, "no guest on this host, and no earlier backup") : null)
+                : last is null ? (mayHaveGuest ? null : new(top, "no guest on this host, and no earlier backup"))
                 : last.Host == status.Name || isOverdue || !hosts.Contains(last.Host ?? "") ? null
                 : new(top, $"backed up by {last.Host}");
             if (skipped is null)
@@ -114,7 +120,7 @@ sealed class BackupSelection(
     }
 
     static bool Matches(string pattern, VolumeReply top, List<string> guests) =>
-        BackupCatalog.IsImage(pattern, top.Image) || BackupCatalog.IsImage(pattern, top.Volume)
+        BackupCatalog.IsImage(pattern, top.Disk ?? top.Image) || BackupCatalog.IsImage(pattern, top.Volume)
         || guests.Append(top.Alias).Any(name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false));
 
     /// <summary>This host's libvirt domains, with the source elements of their writable disks.</summary>
