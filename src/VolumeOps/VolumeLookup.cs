@@ -11,7 +11,7 @@ static class VolumeLookup
         _ => throw new InvalidOperationException("a closed set of resolutions"),
     };
 
-    /// <summary>Finds what a guest is to use. A disk's id can also be the UUID of its first snapshot, which only a reader can mean.</summary>
+    /// <summary>Finds what a guest is to use. A branch's id is also the UUID of its first snapshot, which a reader means.</summary>
     /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public static VolumeInfo FindDisk(string reference, IReadOnlyList<VolumeInfo> volumes, bool readOnly = false)
     {

@@ -118,6 +118,6 @@ public sealed class DiskMapTests
     static List<string> Describe(VolumeInfo[] volumes)
     {
         var disks = DiskMap.Of(volumes);
-        return [.. volumes.Select(volume => $"{volume.Name} {disks.PartOf(volume)} {disks.IdOf(volume)} {disks.AddressOf(volume)}").Order()];
+        return [.. volumes.Select(one => $"{one.Name} {disks.PartOf(one)} {disks.IdOf(one)} {disks.AddressOf(one)}").Order()];
     }
 }

@@ -99,7 +99,7 @@ internal sealed class ImageDisks
         return [.. guarding.Where(layer => layer.Slot.IsProtected())];
     }
 
-    /// <remarks>Unfinished volumes count here: they can be deleted with their chain, and they keep their parent from being deleted.</remarks>
+    /// <remarks>Unfinished volumes count here: they can be deleted with their chain, and they keep their parent in use.</remarks>
     public IReadOnlyList<VolumeInfo> OwnLayersOf(VolumeInfo top)
     {
         var byParent = members.Values.ToLookup(volume => volume.Parent);

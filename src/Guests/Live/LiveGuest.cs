@@ -35,7 +35,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
     /// </summary>
-    public async Task<IGuestControl> ControlAsync() => (await orders.NodeNamesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
+    public async Task<IGuestControl> ControlAsync() =>
+        (await orders.NodeNamesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
         ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!), host.Links)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 

@@ -36,7 +36,8 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
         var names = NamesIn(links);
         // The descriptions may be older than the links, and include deleted nodes.
         var existing = names.SelectMany(name => name).ToHashSet();
-        var byName = nodes.Items().Where(node => existing.Contains(node.Text("node-name") ?? "")).ToLookup(node => node.Text("node-name") ?? "");
+        var byName = nodes.Items().Where(node => existing.Contains(node.Text("node-name") ?? ""))
+            .ToLookup(node => node.Text("node-name") ?? "");
         var edges = (links.Member("edges") ?? default).Items()
             .ToLookup(edge => (names[edge.Number("parent")].FirstOrDefault(), edge.Text("name")), edge => names[edge.Number("child")].FirstOrDefault());
         string? Child(string node, string role) => edges[(node, role)].FirstOrDefault();
