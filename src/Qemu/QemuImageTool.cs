@@ -37,7 +37,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         {
             throw Refusal.Conflict($"volume {image.Volume} was not moved: {fault}. {BackingRecord.Advice(Guid.Parse(image.Volume))}.");
         }
-        if (!BackingName.IsRelative(header.BackingFile ?? ""))
+        // libvirt guesses the format of a parent that is described by a protocol's name.
+        if (!BackingName.IsRelative(header.BackingFile ?? "") || format == VolumeFormat.Raw && header.BackingFormat != "raw")
         {
             await SetBackingAsync(image, image with { Volume = parent.Name, Format = format }, mayWrite, stop);
         }

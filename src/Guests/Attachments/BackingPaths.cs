@@ -1,3 +1,4 @@
+using System.Text;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Linux.Processes;
 
@@ -38,9 +39,13 @@ static class BackingPaths
     static async Task<string?> FaultAsync(
         Func<string, IImageFile> open, Qcow2Extensions header, DiskLayer below, IReadOnlyList<DiskLayer> chain)
     {
-        // A live merge through libvirt can record qcow2 for a raw parent. That misleads QEMU only if the parent looks like an image.
-        var isHarmless = below.IsRaw && header.BackingFormat == "qcow2" && !await HasQcow2MagicAsync(open, below);
-        var format = below.IsRaw && !isHarmless ? VolumeFormat.Raw : VolumeFormat.Cow;
+        // A live job can record qcow2, or a protocol's name, for a raw parent. That misleads only if the parent looks like an image.
+        var isRawInDoubt = below.IsRaw && header.BackingFormat != "raw";
+        if (isRawInDoubt && await MayNameOtherFilesAsync(open, below))
+        {
+            return $"its header gives the backing file the format '{header.BackingFormat}', and its raw parent begins like an image";
+        }
+        var format = below.IsRaw && header.BackingFormat != "qcow2" ? VolumeFormat.Raw : VolumeFormat.Cow;
         if (BackingRecord.Fault(header, below.Volume, format) is { } fault)
         {
             return fault;
@@ -52,12 +57,13 @@ static class BackingPaths
             ? $"its header names the backing file {other}, which is not the volume {below.Volume} of this domain" : null;
     }
 
-    static async Task<bool> HasQcow2MagicAsync(Func<string, IImageFile> open, DiskLayer layer)
+    /// <summary>Whether libvirt would take the content for a format that can refer to files: qcow, qcow2, QED, VMDK or COW.</summary>
+    static async Task<bool> MayNameOtherFilesAsync(Func<string, IImageFile> open, DiskLayer layer)
     {
         using var image = open(layer.Path);
         var start = new byte[4];
         await image.ReadAsync(0, start);
-        return start is [(byte)'Q', (byte)'F', (byte)'I', 0xFB];
+        return Encoding.Latin1.GetString(start) is "QFI\u00fb" or "QED\0" or "KDMV" or "OOOM";
     }
 
     static async Task<Qcow2Extensions?> TryReadAsync(Func<string, IImageFile> open, DiskLayer layer)
