@@ -55,8 +55,14 @@ sealed partial class BackupCatalog
     public static List<string> FilesIn(string directory, string pattern)
     {
         var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, AttributesToSkip = 0 };
-        return [.. Directory.EnumerateFiles(directory, pattern, options).Where(file => !Path.GetFileName(file).StartsWith('.'))];
+        var files = Directory.EnumerateFiles(directory, pattern, options).Where(file => !Path.GetFileName(file).StartsWith('.'));
+        return [.. files.GroupBy(file => Path.GetDirectoryName(file)!).Where(folder => !IsAlias(directory, folder.Key))
+            .SelectMany(folder => folder)];
     }
+
+    /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
+    static bool IsAlias(string directory, string folder) => new DirectoryInfo(folder).LinkTarget is not null
+        && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
 
     /// <summary>The directory itself may be a link, because the user has named it.</summary>
     public static void RefuseLinkedFolder(string directory, string file)

@@ -24,6 +24,16 @@ public sealed class BackupEntryTests : IDisposable
     }
 
     [Fact]
+    public void A_link_to_a_checkpoint_of_the_same_directory_is_ignored()
+    {
+        Write($"{Backups}/monday");
+        Directory.CreateSymbolicLink($"{Backups}/latest", "monday");
+
+        Assert.Equal("monday", Assert.Single(Catalog().All).Manifest.Checkpoint);
+        Assert.Empty(Catalog().Unreadable);
+    }
+
+    [Fact]
     public async Task Links_and_special_files_are_reported_and_never_read()
     {
         Write($"{root}/outside");
