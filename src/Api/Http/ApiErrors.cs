@@ -66,6 +66,10 @@ static class ApiErrors
     static string Why(HttpRequest request, BadHttpRequestException bad)
     {
         var hasBody = request.ContentLength > 0 || request.Headers.ContainsKey("Transfer-Encoding");
+        if (bad.Message.StartsWith("Failed to bind parameter", StringComparison.Ordinal))
+        {
+            return $"a parameter has a value of the wrong type; a flag is 'true' or 'false'. {bad.Message}";
+        }
         return bad.InnerException?.Message
             ?? (hasBody || HttpMethods.IsGet(request.Method) ? bad.Message : "it has no body, and JSON is expected.");
     }

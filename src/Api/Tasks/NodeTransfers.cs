@@ -1,7 +1,10 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.Formats.Sizes;
+using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Api.Tasks;
@@ -28,6 +31,9 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     /// <summary>The mover that began each departure, for as long as its task is listed; null for another role.</summary>
     readonly ConcurrentDictionary<string, string?> movers = [];
 
+    /// <summary>What each open transfer was asked for, by its object, so that another request with its id does not join it.</summary>
+    readonly ConditionalWeakTable<object, string> subjects = [];
+
     public async Task<TransferReply> BeginUploadAsync(UploadRequest request)
     {
         if (request.SizeBytes is <= 0 or > DomainLimits.LargestDiskBytes || request.Volume is null)
@@ -37,6 +43,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         var (id, pool) = (tasks.Id(request.Volume.Request), leading());
         var upload = new Upload(request.SizeBytes, IdleLimit, clock);
+        subjects.Add(upload, $"{request.SizeBytes} {RequestDigest.Of(request.Volume, null)}");
         return await BeginAsync(
             uploads, id, "upload", request.Volume.Volume, upload, upload.Opened,
             (progress, stop) => pool.UploadVolumeAsync(request.Volume with { Request = id }, upload, progress, stop));
@@ -46,6 +53,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     {
         var (id, pool) = (tasks.Id(request), leading());
         var download = new Download(IdleLimit, clock) { Since = since };
+        subjects.Add(download, $"{reference}\n{since}");
         return await BeginAsync(downloads, id, "download", reference, download, download.Opened,
             (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
     }
@@ -72,6 +80,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             RequireOwn(id, mover);
         }
         var mine = new Departure(SilenceLimit, clock) { Stays = request.Stays };
+        subjects.Add(mine, $"{request.Stays} {request.Volume}");
         await BeginAsync(departures, id, "departure", request.Volume, mine, mine.Opened, (_, stop) =>
         {
             movers[id] = mover;
@@ -94,6 +103,15 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         if (tasks.Find(task) is { } known && (known.Kind != "departure" || movers.GetValueOrDefault(task) != mover))
         {
             throw new Refusal(RefusalCode.Denied, $"'{mover}' has the role mover, and did not begin the task {task}. Use another token.");
+        }
+    }
+
+    /// <summary>Keeps a new grant from inheriting the departures of a revoked one with the same name.</summary>
+    public void Disown(string mover)
+    {
+        foreach (var departure in movers.Where(one => one.Value == mover))
+        {
+            movers.TryRemove(departure);
         }
     }
 
@@ -146,7 +164,12 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
             throw Refusal.Unavailable($"{MaxOpen} disk transfers are in progress, which is the limit. Try again when one has completed; "
                 + "'spm task list' shows them, and 'spm task cancel' stops one that is not needed.");
         }
-        if (open.TryAdd(id, mine))
+        var joined = open.GetOrAdd(id, mine);
+        if (SubjectOf(joined) != SubjectOf(mine))
+        {
+            throw RequestDeduplicator.OtherKind(RequestId.TryParse(id, out var parsed) ? parsed : default);
+        }
+        if (joined == mine)
         {
             var begun = tasks.Begin(id, kind, volume, async (progress, stop) =>
             {
@@ -175,6 +198,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         }
         return Get(id);
     }
+
+    string? SubjectOf(object transfer) => subjects.TryGetValue(transfer, out var subject) ? subject : null;
 
     Refusal Gone(string transfer) => Refusal.NotFound(
         $"transfer {transfer} was not found: it has finished, or its SPM has stopped. "

@@ -30,7 +30,9 @@ static class GrantList
 
     public static string WordOf(GrantRole? role) => $"{role}".ToLowerInvariant();
 
-    public static GrantRole RoleOf(string word) => Enum.TryParse<GrantRole>(word, ignoreCase: true, out var role) && Enum.IsDefined(role) && !char.IsDigit(word[0])
+    /// <remarks>The parser would also accept a number, or combine a list of names into another role.</remarks>
+    public static GrantRole RoleOf(string word) => word.Trim().All(char.IsAsciiLetter)
+        && Enum.TryParse<GrantRole>(word, ignoreCase: true, out var role)
         ? role : throw Refusal.Invalid(
             $"'{word}' is not a role. Valid roles: {string.Join(", ", Enum.GetValues<GrantRole>().Select(one => WordOf(one)))}.");
 }

@@ -13,6 +13,7 @@ sealed class NodeService : INodeService
     readonly GrowthRefusals? refused;
     readonly Func<string> metrics;
     readonly NodeTasks tasks;
+    readonly NodeTransfers transfers;
     readonly RequestHandlers reading;
 
     readonly NodeEvents events;
@@ -32,7 +33,7 @@ sealed class NodeService : INodeService
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
         events = new NodeEvents(node.ControlArea, history, node.Clock);
         tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)));
-        Transfers = new NodeTransfers(tasks, Leading, node.Clock);
+        transfers = new NodeTransfers(tasks, Leading, node.Clock);
         Hosts = new HostService(node);
         reading = node.Volumes.Reading
             .On((EventsRequest asked) => events.AnswerAsync(asked))
@@ -58,7 +59,7 @@ sealed class NodeService : INodeService
 
     public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
 
-    public IDiskTransfers Transfers { get; }
+    public IDiskTransfers Transfers => transfers;
 
     public IPoolHistory History => node.History;
 
@@ -129,6 +130,7 @@ sealed class NodeService : INodeService
         ITaskRequest { IsLong: true } work => await tasks.EndOfAsync<TReply>(tasks.Begin(work)),
         ExtendVolumeRequest { HostId: null } asked when await node.Volumes.IsActiveHereAsync(asked.Volume) =>
             (TReply)(object)await ExtendHereAsync(asked),
+        AddGrantRequest asked => (TReply)(object)await AddGrantAsync(asked),
         _ => await Leading().AskAsync(request, progress, stop),
     };
 
@@ -177,6 +179,13 @@ sealed class NodeService : INodeService
     }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    async Task<GrantReply> AddGrantAsync(AddGrantRequest asked)
+    {
+        var grant = await Leading().AskAsync(asked);
+        transfers.Disown(grant.Name);
+        return grant;
+    }
 
     async Task<ExtendVolumeReply> ExtendHereAsync(ExtendVolumeRequest asked)
     {

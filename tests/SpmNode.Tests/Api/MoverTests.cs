@@ -71,6 +71,28 @@ public sealed class MoverTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_departure_is_joined_neither_by_another_request_with_its_id_nor_by_a_new_grant_with_its_name()
+    {
+        await AskAsync(new AddGrantRequest("move-1", "mover", secret));
+        await using var client = new NodeClient(pool.Url);
+        var asked = new DepartureRequest("disk", TestDomain.Uuid, pool.Ids.Next());
+        var layer = (await client.BeginDepartureAsync(asked)).Volumes[0];
+
+        Assert.Equal(asked.Request, (await client.BeginDepartureAsync(asked)).Transfer);
+        var copy = await Assert.ThrowsAsync<Refusal>(() => client.BeginDepartureAsync(asked with { Stays = true }));
+        pool.Transfers.Disown("move-1");
+        var read = await Assert.ThrowsAsync<Refusal>(() => client.GetAsync(asked.Request!, layer.Volume, 0, new byte[4096]));
+
+        Assert.Equal((RefusalCode.Invalid, RefusalCode.Denied), (copy.Code, read.Code));
+    }
+
+    [Theory]
+    [InlineData("viewer,metrics")]
+    [InlineData(" 1")]
+    [InlineData("")]
+    public void A_role_is_one_name(string word) => Assert.Throws<Refusal>(() => GrantList.RoleOf(word));
+
+    [Fact]
     public async Task A_grant_ends_with_the_access_of_its_creator()
     {
         var ends = DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds());
