@@ -83,14 +83,14 @@ public sealed class DeviceWatchTests
             await term.MapsOf(2).SetAsync(1, Formats.SpmVolume.ActivationMode.ReadWrite, 1);
         }
         var (directory, boot) = (Directory.CreateTempSubdirectory(), Guid.NewGuid());
-        new RenewalFile(directory.FullName, host.Domain.Uuid, 2, boot).Write(stored with { Timestamp = stored.Timestamp + missedSeconds });
+        new RenewalFile(directory.FullName, host.Domain, 2, boot).Write(stored with { Timestamp = stored.Timestamp + missedSeconds });
 
-        var next = new RenewalFile(directory.FullName, host.Domain.Uuid, 2, isSameBoot ? boot : Guid.NewGuid());
-        var failure = await Record.ExceptionAsync(() => next.RefuseOlderCopyAsync(host.Domain));
+        var next = new RenewalFile(directory.FullName, host.Domain, 2, isSameBoot ? boot : Guid.NewGuid());
+        var failure = await Record.ExceptionAsync(next.RefuseOlderCopyAsync);
         directory.Delete(recursive: true);
 
         Assert.Equal(isRefused ? typeof(Contracts.Refusal) : null, failure?.GetType());
-        await next.RefuseOlderCopyAsync(host.Domain);
+        await next.RefuseOlderCopyAsync();
     }
 
     [Fact]

@@ -1,15 +1,16 @@
 using System.Globalization;
 using OvirtSpm.Leases.OnDisk;
+using OvirtSpm.LvmMetadata;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
 /// <summary>R50: remembers this host's last renewal for the next node process, which must not resume guests on an older copy.</summary>
 /// <remarks>The file is not flushed, because it matters only as long as the guests of this boot run.</remarks>
 /// <param name="directory">The directory of the volume sockets.</param>
-sealed class RenewalFile(string directory, Guid domain, int hostId, Guid boot)
+sealed class RenewalFile(string directory, PoolDomain domain, int hostId, Guid boot)
 {
     readonly string path = Path.Combine(directory, "renewal");
-    readonly string owner = string.Create(CultureInfo.InvariantCulture, $"{domain} {hostId} {boot} ");
+    readonly string owner = string.Create(CultureInfo.InvariantCulture, $"{domain.Uuid} {PlaceOfIds(domain.Group)} {hostId} {boot} ");
 
     /// <summary>Whether a LUN is older than a renewal that was acknowledged.</summary>
     /// <returns>Null if its sector of this host id is not valid.</returns>
@@ -42,19 +43,26 @@ sealed class RenewalFile(string directory, Guid domain, int hostId, Guid boot)
     }
 
     /// <exception cref="Refusal">This host has active volumes on a LUN that lacks the last renewal of the previous process.</exception>
-    public async Task RefuseOlderCopyAsync(PoolDomain lun)
+    public async Task RefuseOlderCopyAsync()
     {
-        if (Read() is not var (generation, timestamp) || await LacksAsync(lun, hostId, generation, timestamp) != true)
+        if (Read() is not var (generation, timestamp) || await LacksAsync(domain, hostId, generation, timestamp) != true)
         {
             return;
         }
-        var own = await StoredActivations.ReadAsync(lun, hostId);
+        var own = await StoredActivations.ReadAsync(domain, hostId);
         if (own.Parts.Any(part => part.Sector is { IsIdle: false }))
         {
-            throw Refusal.Conflict($"{lun.Path} is an older copy of the LUN that this host has used since it booted, so its guests would "
-                + "lose their last writes. Connect the right LUN. To continue on this copy, stop the guests of this host, run "
+            throw Refusal.Conflict($"{domain.Path} is an older copy of the LUN that this host has used since it booted, so its guests "
+                + "would lose their last writes. Connect the right LUN. To continue on this copy, stop the guests of this host, run "
                 + $"'rm {Shell.Word(path)}', and start the node again.");
         }
+    }
+
+    /// <summary>R23: if another program has moved the host ids, the last renewals went to their former place, and prove nothing.</summary>
+    static string PlaceOfIds(VolumeGroup group)
+    {
+        var first = VolumeExtension.Segments(group, group.Find(SpecialVolumes.Ids.Name)!)[0];
+        return string.Create(CultureInfo.InvariantCulture, $"{first.PvUuid}+{first.PvOffsetBytes:D20}");
     }
 
     (ulong Generation, ulong Timestamp)? Read()

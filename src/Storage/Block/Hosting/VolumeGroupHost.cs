@@ -90,7 +90,7 @@ sealed class VolumeGroupHost(
 
     public async Task RestoreAsync()
     {
-        await (Metadata?.Devices?.Renewals?.RefuseOlderCopyAsync(domain) ?? Task.CompletedTask);
+        await (Metadata?.Devices?.Renewals?.RefuseOlderCopyAsync() ?? Task.CompletedTask);
         await activator.Restorer.RestoreAsync();
         await Chains.RestoredAsync();
     }
