@@ -24,8 +24,10 @@ public sealed class LiveCompactTests
         Assert.InRange(after.AllocatedBytes, 1, before.AllocatedBytes / 2);
         Assert.Equal(("db", before.Parent), (after.Alias, after.Parent));
 
-        // What an interrupted command leaves behind.
+        // Without its label, the snapshot could be a user's. With it, this is what an interrupted command leaves behind.
         await pool.RunAsync(new GuestWork.Snapshot("spm-compact"));
+        await pool.RefusedAsync("volume compact db", "not marked as temporary");
+        await pool.Host.Client.AskAsync(new VolumeChange.Set { Volume = "db@spm-compact", Temporary = true });
         await pool.SpmAsync("volume compact db");
         Assert.Equal(["kept"], (await pool.SnapshotsAsync()).Select(snapshot => snapshot.Name));
         await pool.VerifyAsync();

@@ -1,3 +1,4 @@
+using OvirtSpm.Contracts;
 using System.Diagnostics;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Interop.Nbd;
@@ -92,6 +93,7 @@ public sealed class TransferCostTests
 
         // A compaction continues from the snapshot of an interrupted one, so this write precedes its pull.
         await pool.SpmAsync($"snapshot create db --name {SnapshotLabel.Compaction}");
+        await pool.Host.Client.AskAsync(new VolumeChange.Set { Volume = $"db@{SnapshotLabel.Compaction}", Temporary = true });
         await pool.Guest.IoAsync("write -P 2 8200k 4k");
         await pool.SpmAsync("volume compact db");
 

@@ -61,5 +61,16 @@ static class ChainOperations
         user.Finish($"volume merge {uuid} --domain {disk.Domain}", () => user.Volumes(disk.Domain).All(volume => volume.Uuid != uuid));
     }
 
-    static void Compact(Operator user, Disk disk) => user.Finish($"volume compact {disk} {user.Maybe("--speed 16M")}");
+    static void Compact(Operator user, Disk disk) => Compact(user, disk, $"volume compact {disk} {user.Maybe("--speed 16M")}");
+
+    /// <summary>A failure can come between the snapshot and its label. The next attempt then advises deleting that snapshot.</summary>
+    public static void Compact(Operator user, Disk disk, string command) => Retry.Run($"compact {disk.Name}", () =>
+    {
+        var refused = Retry.Try(() => user.Spm(command));
+        if (refused?.Message.Contains("not marked as temporary", StringComparison.Ordinal) == true)
+        {
+            user.Spm($"snapshot delete {disk} spm-compact");
+        }
+        Retry.Unless(refused is null, $"{refused?.Message}");
+    });
 }

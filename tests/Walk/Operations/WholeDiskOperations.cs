@@ -10,7 +10,7 @@ static class WholeDiskOperations
         new("disk-snapshot", disk => disk is { IsWritable: true, Snapshots.Count: < 3 }, Snapshot) { After = "delete-snapshot" },
         new("disk-resize", disk => (disk.IsThin || disk.IsStopped) && disk.Content.SizeBytes <= 28 * MiB, Resize) { Locks = ["chains"] },
         new("disk-rename", disk => disk.IsWritable, Rename),
-        new("disk-compact", disk => disk.IsThin, (user, disk) => user.Finish($"disk compact {disk}")),
+        new("disk-compact", disk => disk.IsThin, (user, disk) => ChainOperations.Compact(user, disk, $"disk compact {disk}")),
         new("disk-move", disk => disk.IsWritable, Move),
         new("disk-protect", disk => disk.IsThin, Protect),
         new("disk-delete", disk => disk.IsStopped, (user, disk) => Delete(user, disk, "disk delete")) { When = it => it.Disks.Count > 3 },
@@ -70,7 +70,7 @@ static class WholeDiskOperations
     static void Protect(Operator user, Disk disk)
     {
         user.Finish($"disk protect {disk}");
-        user.Finish($"volume compact {disk}");
+        ChainOperations.Compact(user, disk, $"volume compact {disk}");
         user.AwaitEndOfFailure();
         Retry.Run("the deletion is refused", () =>
         {
