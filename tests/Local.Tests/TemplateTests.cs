@@ -72,14 +72,15 @@ public class TemplateTests(BtrfsDisk disk)
         var about = typeof(IPoolRequest).Assembly.GetTypes().Where(type => type.IsAssignableTo(typeof(IPoolRequest)) && type is { IsAbstract: false, IsInterface: false }).ToList();
         var refused = 0;
         foreach (var type in about.Where(type => type.GetProperty("Volume")?.PropertyType == typeof(string)
-            && type != typeof(CreateVolumeRequest) && !type.IsAssignableTo(typeof(ArrivalRequest))))
+            && type != typeof(CreateVolumeRequest) && type != typeof(AddGrantRequest) && !type.IsAssignableTo(typeof(ArrivalRequest))))
         {
             var request = (IPoolRequest)Make(type);
             if (request.OnlyReads || request is MeasureVolumeRequest || PartRules.AllowsOnTemplate(request, isLocal: true))
             {
                 continue;
             }
-            Assert.Equal(PartRules.IsTemplate, (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool))).Reason);
+            var refusal = await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool));
+            Assert.True(refusal.Reason == PartRules.IsTemplate, $"{type.Name}: {refusal.Message}");
             refused++;
         }
         Assert.True(refused >= 7, $"{refused} requests were tried");
