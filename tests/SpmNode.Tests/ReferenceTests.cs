@@ -37,6 +37,10 @@ public sealed partial class ReferenceTests
                     written.Add($"{command}: {Sorted(code)}");
                 }
             }
+            foreach (var code in ReferencePage.SharedOptions(row))
+            {
+                written.Add($"{command}: {Sorted(code)}");
+            }
         }
         // A required option needs no row of its own: its command's line names it, and the sections say what it is.
         written.AddRange(required.Where(option => !written.Any(line => line == option || line.StartsWith($"{option} ", StringComparison.Ordinal))).ToList());
@@ -57,7 +61,7 @@ public sealed partial class ReferenceTests
     public void Options_described_once_for_all_commands_are_those_that_stand_in_a_row_with_others()
     {
         var shared = ReferencePage.Rows("shared option").SelectMany(row => row.Code("shared option")).Select(code => code.Split(' ')[0]);
-        var together = ReferencePage.Rows("command").Where(row => row.Cells.Values.Any(cell => cell.Contains("#shared-options", StringComparison.Ordinal))).SelectMany(row => row.Code("command"));
+        var together = ReferencePage.Rows("command").SelectMany(ReferencePage.SharedOptions);
         Same("options without a description of their own", "the table of shared options",
             together.Select(code => code.Split(' ')[0]).Distinct(), shared);
     }

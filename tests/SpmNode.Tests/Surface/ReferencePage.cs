@@ -21,6 +21,14 @@ static partial class ReferencePage
         return string.Join('\n', before.Skip(before.FindLastIndex(line => line.StartsWith('#')) + 1)).Trim();
     }
 
+    /// <summary>The options that a command's row lists in its link to the shared options, directly or as a named set.</summary>
+    public static IEnumerable<string> SharedOptions(Row row)
+    {
+        var listed = SharedLink().Match(row["meaning"]).Groups[1].Value;
+        var sets = Rows("option set").Where(set => listed.Contains(set["option set"], StringComparison.Ordinal));
+        return sets.SelectMany(set => set.Code("options")).Concat(CodeSpan().Matches(listed).Select(span => span.Groups[1].Value));
+    }
+
     /// <param name="Table">The heading of the first column.</param>
     public sealed record Row(string Table, string Page, int Line, IReadOnlyDictionary<string, string> Cells)
     {
@@ -59,6 +67,9 @@ static partial class ReferencePage
 
     [GeneratedRegex(@"(?<!\\)\|")]
     private static partial Regex Bar();
+
+    [GeneratedRegex(@"\[([^\[\]]+)\]\(reference\.md#shared-options\)")]
+    private static partial Regex SharedLink();
 
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex CodeSpan();
