@@ -15,6 +15,9 @@ public sealed record DefinitionReply(
 
     /// <summary>What the user should know about the request's result.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
+
+    /// <summary>The archives on the node's host with the definitions and firmware state that the request has replaced.</summary>
+    public IReadOnlyList<string>? Kept { get; init; }
 }
 
 /// <summary>Stores a guest in the domain of its first disk, or updates its definition.</summary>
@@ -76,6 +79,24 @@ public enum DefinitionAction
 
     /// <summary>Deletes a guest volume that has moved.</summary>
     Drop,
+
+    /// <summary>Lists the guests that have a disk or their record in this domain.</summary>
+    Users,
+
+    /// <summary>Returns the definitions that this domain stores.</summary>
+    Records,
+
+    /// <summary>Keeps a stopped guest's record, and blocks its starts while its disks are restored from an archive.</summary>
+    BeginRollback,
+
+    /// <summary>Replaces the record with that archive, and allows starts again.</summary>
+    EndRollback,
+
+    /// <summary>Attaches a disk for writing and detaches it again, which proves that no other host writes to it.</summary>
+    ProbeDisk,
+
+    /// <summary>Removes an unplugged disk from the guest's run. It fails for the last one.</summary>
+    ReleaseDisk,
 }
 
 /// <summary>A request about a registered guest from the hook, a command or another domain's node on the same host.</summary>
@@ -89,7 +110,34 @@ public sealed record DefinitionStep(
 
 public sealed record DefinitionStepReply(
     DefinitionReply? Guest = null, byte[]? Data = null, IReadOnlyList<string>? Names = null, IReadOnlyList<DiskSourceReply>? Disks = null,
-    DiskUseReply? Use = null);
+    DiskUseReply? Use = null)
+{
+    public IReadOnlyList<GuestUserReply>? Users { get; init; }
+
+    /// <summary>What an exported archive lacks.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+}
+
+/// <summary>A guest that depends on a domain, as one host sees it.</summary>
+/// <param name="Disks">The pool's disks in its record, in libvirt's definition, and in its running or saved state.</param>
+public sealed record GuestUserReply(string Name, Guid Uuid, IReadOnlyList<UsedDiskReply> Disks)
+{
+    public const string Defined = "defined", Running = "running", Saved = "saved";
+
+    public bool IsRegistered { get; init; }
+
+    /// <summary>This domain has its record.</summary>
+    public bool IsStoredHere { get; init; }
+
+    /// <summary>The host that runs the registered guest, or ran it last.</summary>
+    public string? Host { get; init; }
+
+    /// <summary><c>defined</c>, <c>running</c> or <c>saved</c>; null if this host's libvirt does not have the guest.</summary>
+    public string? Libvirt { get; init; }
+}
+
+/// <param name="Volume">The volume that the guest opens; null if it is not in this domain.</param>
+public sealed record UsedDiskReply(string Target, bool ReadOnly, string? Volume);
 
 /// <param name="Portable">The disk element that names the disk by its image UUID.</param>
 /// <param name="Local">The disk element with this host's paths.</param>

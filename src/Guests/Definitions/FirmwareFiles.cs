@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Definitions;
@@ -15,12 +16,44 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
         var os = domain.Root.Element("os");
         var (nvram, loader) = (os?.Element("nvram"), os?.Element("loader"));
         var isUefi = (string?)os?.Attribute("firmware") == "efi" || (string?)loader?.Attribute("type") == "pflash" || nvram is not null;
-        var extension = (string?)(nvram?.Attribute("format") ?? loader?.Attribute("format")) == "qcow2" ? "qcow2" : "fd";
-        var path = ((string?)nvram?.Element("source")?.Attribute("file") ?? nvram?.Value.Trim()) is { Length: > 0 } given ? given
-            : $"/var/lib/libvirt/qemu/nvram/{domain.Name}_VARS.{extension}";
+        var hasNvram = isUefi && (string?)loader?.Attribute("stateless") != "yes" && !HasForeignNvram(domain);
+        var hasTpm = PortableXml.EmulatedTpms(domain.Root).Any() && !HasForeignTpm(domain);
         return new(
-            isUefi && (string?)loader?.Attribute("stateless") != "yes" ? root + path : null,
-            PortableXml.EmulatedTpms(domain.Root).Any() ? $"{root}/var/lib/libvirt/swtpm/{domain.Uuid}" : null);
+            hasNvram ? root + (GivenPath(nvram) ?? DefaultNvram(domain)) : null,
+            hasTpm ? $"{root}/var/lib/libvirt/swtpm/{domain.Uuid}" : null);
+    }
+
+    /// <returns>A sentence for each part of the firmware state that <see cref="Of"/> cannot locate, and that no archive has.</returns>
+    public static List<string> Unlocated(DomainXml domain)
+    {
+        List<string> parts = [];
+        if (HasForeignNvram(domain))
+        {
+            parts.Add($"the UEFI variables of guest '{domain.Name}' are not saved, because its NVRAM is not a file");
+        }
+        if (HasForeignTpm(domain))
+        {
+            parts.Add($"the TPM of guest '{domain.Name}' is not saved, because its state is not in libvirt's default location");
+        }
+        return parts;
+    }
+
+    /// <summary>Removes the locations of the NVRAM and the TPM, so that libvirt derives them from the guest's name and UUID.</summary>
+    /// <returns>A warning for each location that was not the default one.</returns>
+    public static List<string> UseDefaults(DomainXml domain)
+    {
+        var warnings = Unlocated(domain);
+        foreach (var nvram in domain.Root.Elements("os").Elements("nvram"))
+        {
+            if (GivenPath(nvram) is { } path && path != DefaultNvram(domain))
+            {
+                warnings.Add($"the UEFI variables of guest '{domain.Name}' go to {DefaultNvram(domain)} instead of {path}");
+            }
+            nvram.RemoveNodes();
+            nvram.SetAttributeValue("type", null);
+        }
+        PortableXml.EmulatedTpms(domain.Root).Elements("source").Remove();
+        return warnings;
     }
 
     /// <param name="flushes">The state is about to be saved. After a power failure, the files must not be older than the pool's.</param>
@@ -46,6 +79,21 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
             }
         }
     }
+
+    static bool HasForeignNvram(DomainXml domain) =>
+        domain.Root.Elements("os").Elements("nvram").Attributes("type").Any(type => type.Value != "file");
+
+    static bool HasForeignTpm(DomainXml domain) => PortableXml.EmulatedTpms(domain.Root).Elements("source").Any()
+        || domain.Root.Elements("devices").Elements("tpm").Elements("backend").Attributes("type").Any(type => type.Value == "external");
+
+    static string? GivenPath(XElement? nvram) =>
+        ((string?)nvram?.Element("source")?.Attribute("file") ?? nvram?.Value.Trim()) is { Length: > 0 } path ? path : null;
+
+    static string? FormatOf(DomainXml domain) => domain.Root.Element("os") is { } os
+        ? (string?)(os.Element("nvram")?.Attribute("format") ?? os.Element("loader")?.Attribute("format")) : null;
+
+    static string DefaultNvram(DomainXml domain) =>
+        $"/var/lib/libvirt/qemu/nvram/{domain.Name}_VARS.{(FormatOf(domain) == "qcow2" ? "qcow2" : "fd")}";
 
     IEnumerable<(string Name, string Path)> Paths() =>
         from name in FirmwareState.Names

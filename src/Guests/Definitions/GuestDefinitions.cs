@@ -175,13 +175,14 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Find or DefinitionAction.Begin or DefinitionAction.Arrive or DefinitionAction.SetDisk:
                 return new();
             case DefinitionAction.Export:
-                var known = folder.HasLibvirt ? await Virsh.CallAsync("list", "--all", "--uuid") : "";
-                if (!known.Contains(step.Guest, StringComparison.Ordinal))
+                var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
+                if (!known.Contains(step.Guest))
                 {
                     return new();
                 }
                 var portable = await sources.MakePortableAsync(await local.ReadAsync(step.Guest));
-                return new(Data: new GuestArchive(portable, FirmwareFiles.Of(portable, folder.Root).Read()).Format());
+                var archive = new GuestArchive(portable, FirmwareFiles.Of(portable, folder.Root).Read());
+                return new(Data: archive.Format()) { Warnings = FirmwareFiles.Unlocated(portable) };
             default:
                 throw Refusal.NotFound($"no guest '{step.Guest}' is registered. 'spm guest list --all' shows the guests.");
         }

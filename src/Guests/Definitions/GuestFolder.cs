@@ -1,4 +1,5 @@
 using System.Text;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Definitions;
@@ -13,7 +14,9 @@ namespace OvirtSpm.Guests.Definitions;
 /// <param name="MayUseLibvirt">A node with any state directory can serve libvirt's hook, and must then use libvirt's own files.</param>
 sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvirt = false)
 {
-    public bool HasLibvirt => MayUseLibvirt && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
+    public ILibvirtDomains Libvirt { get; init; } = new VirshDomains(MayUseLibvirt);
+
+    public bool HasLibvirt => Libvirt.IsReachable;
 
     /// <summary>The prefix of libvirt's paths. The directory that is tested outlasts a restart of libvirt, unlike its sockets.</summary>
     public string Root => MayUseLibvirt && Directory.Exists("/run/libvirt/qemu") ? "" : PrivateRoot;

@@ -20,7 +20,7 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
     public async Task<DomainXml> ReadAsync(string guest)
     {
         RequireLibvirt();
-        return DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--inactive", "--security-info"));
+        return await folder.Libvirt.DefinitionAsync(guest);
     }
 
     /// <returns>Null unless the guest has a stored definition on this host.</returns>
@@ -39,7 +39,7 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
             throw Refusal.Conflict($"{covered.Target} of domain '{guest.Name}' has an external snapshot on this host, which the pool's "
                 + $"definition would drop. Run 'spm guest unregister {guest.Word}', start the guest, and merge the snapshot.");
         }
-        await Virsh.DefineAsync(await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision));
+        await folder.Libvirt.DefineAsync(await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision));
         await (edited is null ? AcceptAsync(guest) : Task.CompletedTask);
         return edited is not null;
     }
@@ -50,14 +50,6 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
         folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(await sources.MakePortableAsync(await ReadAsync(guest.Name))));
         checks.TryRemove(guest.Uuid, out _);
     }
-
-    /// <param name="scope"><c>--config</c> or <c>--live</c>.</param>
-    /// <param name="revision">Null removes the mark.</param>
-    public static Task MarkAsync(Guid guest, string scope, string? revision) => Virsh.RunAsync("metadata", $"{guest}",
-    [
-        scope, "--uri", PortableXml.Mark.NamespaceName,
-        .. revision is null ? ["--remove"] : new[] { "--key", "spm", $"--set=<revision>{revision}</revision>" },
-    ]);
 
     /// <summary>Calls libvirt only if its file has changed.</summary>
     public async Task<bool> IsEditedAsync(RegisteredGuest guest)

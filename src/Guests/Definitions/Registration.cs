@@ -1,5 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Libvirt;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -52,7 +51,7 @@ sealed class Registration(
                 + "on another host, unregister it, and register it there");
         }
         await (await local.FindAsync(guest) is not null ? local.DefineAsync(guest, keepsEdits: false)
-            : step.Xml is null ? LocalDefinitions.MarkAsync(guest.Uuid, "--live", guest.Valid.Revision) : Task.CompletedTask);
+            : step.Xml is null ? folder.Libvirt.MarkAsync(guest.Uuid, isLive: true, guest.Valid.Revision) : Task.CompletedTask);
         return guest.Describe() with { Warnings = warnings };
     }
 
@@ -74,7 +73,7 @@ sealed class Registration(
                 warnings.Add($"libvirt on this host did not get the definition: {failed.Message}");
             }
         }
-        await (await local.FindAsync(guest) is null ? Task.CompletedTask : LocalDefinitions.MarkAsync(guest.Uuid, "--config", null));
+        await (await local.FindAsync(guest) is null ? Task.CompletedTask : folder.Libvirt.MarkAsync(guest.Uuid, isLive: false, null));
         await store.DeleteAsync(guest);
         runs.Close(guest.Uuid);
         return guest.Describe() with { Warnings = warnings };
@@ -95,7 +94,7 @@ sealed class Registration(
         if (PortableXml.RevisionOf(domain) == before)
         {
             var isPersistent = File.Exists(folder.DefinitionOf(guest.Name));
-            await LocalDefinitions.MarkAsync(guest.Uuid, isPersistent ? "--config" : "--live", guest.Valid.Revision);
+            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: !isPersistent, guest.Valid.Revision);
         }
         return guest;
     }
@@ -105,13 +104,12 @@ sealed class Registration(
     {
         PortabilityCheck.RequireName(guest.Name);
         await store.RequireSupportAsync(guest.Name);
-        var known = folder.HasLibvirt ? await Virsh.CallAsync("list", "--all", "--uuid") + await Virsh.CallAsync("list", "--all", "--name")
-            : "";
+        var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
         foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
         {
             // An interrupted restore may have left an empty volume.
             var owner = await locator.FindAsync(name) is { } found && (found.Own is not { Record: null } || found.Guest.Name != guest.Name)
-                ? "the pool" : known.Split('\n', StringSplitOptions.TrimEntries).Contains(name) ? "libvirt on this host" : null;
+                ? "the pool" : known.Contains(name) ? "libvirt on this host" : null;
             if (owner is not null)
             {
                 throw Refusal.Conflict($"{owner} already has the guest '{name}'. Restore a copy with another --name, or remove that guest "

@@ -51,12 +51,21 @@ static class DefinitionVerbs
     public static void Warn(params IEnumerable<string>? warnings) =>
         warnings?.ToList().ForEach(warning => Console.Error.WriteLine(PlainText.Line($"spm: warning: {warning}")));
 
+    public static void Report(DefinitionReply guest)
+    {
+        Warn(guest.Warnings);
+        foreach (var path in guest.Kept ?? [])
+        {
+            Console.Error.WriteLine(PlainText.Line($"spm: the former definition and firmware state are kept in {path}"));
+        }
+    }
+
     /// <summary>Registers a guest that another command has set up. That command has succeeded even if this fails.</summary>
     public static async Task TryRegisterAsync(NodeClient node, string guest)
     {
         try
         {
-            Warn((await node.RegisterGuestAsync(guest)).Warnings);
+            Report(await node.RegisterGuestAsync(guest));
         }
         catch (Refusal failed)
         {
@@ -75,7 +84,7 @@ static class DefinitionVerbs
         {
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             var reply = await call(node, parsed.GetValue(guest)!, parsed);
-            Warn(reply.Warnings);
+            Report(reply);
             Output.Print(parsed.GetValue(json), reply, PlainText.Line($"guest '{reply.Name}' {result(reply)}"));
         });
         return command.In(DomainScope.Home);
