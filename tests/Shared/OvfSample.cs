@@ -37,12 +37,13 @@ sealed record OvfSample(int Number, string Name)
 
     public static byte[] Store(params OvfSample[] vms) => Store(vms.Select(vm => (vm.Id, $"{vm}")));
 
-    public static byte[] Store(IEnumerable<(Guid Id, string Text)> ovfs)
+    public static byte[] Store(IEnumerable<(Guid Id, string Text)> ovfs, string metadata = "{}")
     {
         using var archive = new MemoryStream();
         using (var tar = new TarWriter(archive))
         {
-            foreach (var (name, text) in ovfs.Select(ovf => ($"{ovf.Id}.ovf", ovf.Text)).Prepend(("info.json", "{}")))
+            foreach (var (name, text) in ovfs.Select(ovf => ($"{ovf.Id}.ovf", ovf.Text)).Prepend(("info.json", "{}"))
+                .Append(("metadata.json", metadata)))
             {
                 var content = new MemoryStream(Encoding.UTF8.GetBytes(text));
                 tar.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = content });

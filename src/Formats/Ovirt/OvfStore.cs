@@ -6,12 +6,16 @@ namespace OvirtSpm.Formats.Ovirt;
 /// <summary>One <c>UUID.ovf</c> of a store.</summary>
 /// <param name="Vm">Null if the OVF cannot be read.</param>
 /// <param name="Damage">Why it cannot be read.</param>
-public sealed record StoredOvf(Guid Id, OvirtVm? Vm, string? Damage = null);
+public sealed record StoredOvf(Guid Id, OvirtVm? Vm, string? Damage = null)
+{
+    /// <summary>The VM was not down when the engine wrote the store, or the store's list of such VMs is damaged.</summary>
+    public bool MayBeUp { get; init; }
+}
 
 /// <summary>An OVF_STORE volume: a tar archive with the OVF of each VM and template that has a disk in the domain.</summary>
 /// <remarks>
 /// The volume's description is <c>{"Updated":true,"Size":20480,…}</c>. The engine clears <c>Updated</c> during an upload, and updates a
-/// domain's two stores one after the other.
+/// domain's two stores one after the other. It also adds each VM without an image disk to the stores of all domains of its data center.
 /// </remarks>
 public static class OvfStore
 {
@@ -48,7 +52,9 @@ public static class OvfStore
             {
                 throw new InvalidDataException();
             }
-            return [.. members.Select(member => Parse(member.Name, member.DataStream ?? Stream.Null)).OfType<StoredOvf>()];
+            var up = VmsThatAreUp(members.Find(member => member.Name == "metadata.json")?.DataStream);
+            var ovfs = members.Select(member => Parse(member.Name, member.DataStream ?? Stream.Null)).OfType<StoredOvf>();
+            return [.. ovfs.Select(ovf => ovf with { MayBeUp = up is null || up.Contains(ovf.Id) })];
         }
         catch (Exception torn) when (torn is IOException or InvalidDataException or NotSupportedException)
         {
@@ -59,9 +65,32 @@ public static class OvfStore
     /// <summary>The newest readable copy of each VM, by name. Templates are omitted.</summary>
     public static List<StoredOvf> Newest(IEnumerable<StoredOvf> copies) =>
     [
-        .. copies.GroupBy(copy => copy.Id).Select(same => same.MaxBy(copy => copy.Vm?.Version)!)
+        .. copies.GroupBy(copy => copy.Id).Select(same => same.MaxBy(copy => (copy.Vm?.Version, copy.MayBeUp))!)
             .Where(copy => copy.Vm?.IsTemplate != true).OrderBy(copy => copy.Vm?.Name, StringComparer.Ordinal).ThenBy(copy => copy.Id),
     ];
+
+    /// <param name="metadata"><c>{"VM Status":{"UUID":1,…}}</c>, where 0 means down. The stores of older engines lack it.</param>
+    /// <returns>Null if the list is damaged.</returns>
+    private static HashSet<Guid>? VmsThatAreUp(Stream? metadata)
+    {
+        if (metadata is null)
+        {
+            return [];
+        }
+        try
+        {
+            using var document = JsonDocument.Parse(metadata);
+            if (!document.RootElement.TryGetProperty("VM Status", out var statuses))
+            {
+                return [];
+            }
+            return [.. statuses.EnumerateObject().Where(vm => vm.Value.GetInt32() != 0).Select(vm => Guid.Parse(vm.Name))];
+        }
+        catch (Exception invalid) when (invalid is JsonException or InvalidOperationException or FormatException)
+        {
+            return null;
+        }
+    }
 
     private static StoredOvf? Parse(string name, Stream text)
     {

@@ -64,6 +64,14 @@ public sealed class OvirtVm
     /// <summary>The engine's name of the operating system, such as <c>rhel_7x64</c>.</summary>
     public string OperatingSystem => Section("OperatingSystem").Field("Description");
 
+    public bool IsQ35 => Firmware != OvirtFirmware.I440fxBios || Content.Field("CustomEmulatedMachine").Contains("q35");
+
+    public bool IsWindows => OperatingSystem.StartsWith("windows", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>RHEL 6 and older have only legacy virtio drivers, which do not know the PCI ids that q35 uses by default.</summary>
+    public bool NeedsLegacyVirtio =>
+        IsQ35 && OperatingSystem.ToUpperInvariant().Replace("X64", "") is "RHEL_3" or "RHEL_4" or "RHEL_5" or "RHEL_6";
+
     public static DateTimeOffset? TimeOf(XElement? element, string name) => DateTimeOffset.TryParseExact(
         element.Field(name), "yyyy/MM/dd HH:mm:ss", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at) ? at : null;
 

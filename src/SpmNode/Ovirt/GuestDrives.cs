@@ -43,6 +43,7 @@ sealed partial class GuestDrives(VmReview review, DeviceAddresses addresses, boo
         review.Problems.AddRange(bus == "" ? [$"disk '{disk.Alias}' has an unknown interface; {VmLimits.ByHand}"] : []);
         // The links in /dev/disk/by-id are derived from the serial.
         return new('C', disk.Item, Tag("disk", With("type", "file"), With("device", "disk"),
+            With("model", bus == "virtio" && review.Vm!.NeedsLegacyVirtio ? "virtio-transitional" : null),
             Tag("driver", With("discard", disk.Element.Flag("pass-discard") == true && !disk.IsReadOnly ? "unmap" : "ignore")),
             Tag("source", With("image", disk.Image)), Target(bus, 0), disk.IsReadOnly ? Tag("readonly") : null, Tag("serial", disk.Image),
             bus == "virtio" ? addresses.Pci(disk.Item) : addresses.Drive(disk.Item, bus)));

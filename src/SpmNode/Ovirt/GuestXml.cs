@@ -11,13 +11,21 @@ namespace OvirtSpm.SpmNode.Ovirt;
 /// <param name="review">Receives what this host lacks.</param>
 sealed class GuestXml(VmReview review, TargetHost host)
 {
+    /// <summary>More CPUs need an IOMMU that remaps interrupts.</summary>
+    const int MaxPlainCpus = 255;
+
+    /// <summary>The engine's further enlightenments, except the two that tie a guest to its host's TSC frequency.</summary>
+    static readonly string[] enlightenments = ["vpindex", "runtime", "synic", "stimer", "reset", "tlbflush", "ipi"];
+
     readonly OvirtVm vm = review.Vm!;
 
-    bool IsQ35 => vm.Firmware != OvirtFirmware.I440fxBios || vm.Content.Field("CustomEmulatedMachine").Contains("q35");
+    bool IsQ35 => vm.IsQ35;
 
     bool IsSecure => vm.Firmware == OvirtFirmware.Q35SecureBoot;
 
-    bool UsesHyperV => host.HasKvm && vm.OperatingSystem.StartsWith("windows", StringComparison.OrdinalIgnoreCase);
+    bool UsesHyperV => host.HasKvm && vm.IsWindows;
+
+    bool HasSerialConsole => vm.Devices("console").Any(item => GuestDevices.Parameter(item, "consoleType") == "serial");
 
     public XElement Build()
     {
@@ -26,6 +34,12 @@ sealed class GuestXml(VmReview review, TargetHost host)
         var (sockets, cores, threads) = (Count("num_of_sockets"), Count("cpu_per_socket"), Count("threads_per_cpu"));
         var serial = vm.Content.Number("SerialNumberPolicy") switch { 1 => $"{vm.Id}", 2 => vm.Content.Field("CustomSerialNumber"), _ =>
             "" };
+        var needsIommu = IsQ35 && sockets * cores * threads > MaxPlainCpus;
+        var devices = new GuestDevices(review, host, IsQ35).Build();
+        if (needsIommu)
+        {
+            devices.Add(Tag("iommu", With("model", "intel"), Tag("driver", With("intremap", "on"), With("eim", "on"))));
+        }
         return Tag("domain", With("type", host.HasKvm ? "kvm" : "qemu"),
             Tag("name", vm.Name),
             Tag("uuid", vm.Id),
@@ -35,12 +49,49 @@ sealed class GuestXml(VmReview review, TargetHost host)
             Tag("sysinfo", With("type", "smbios"), Tag("system",
                 serial == "" ? null : Tag("entry", With("name", "serial"), serial), Tag("entry", With("name", "uuid"), vm.Id))),
             Os(),
-            Tag("features", Tag("acpi"), Tag("apic"), IsSecure ? On("smm") : null, !UsesHyperV ? null
-                : Tag("hyperv", On("relaxed"), On("vapic"), Tag("spinlocks", With("state", "on"), With("retries", 8191)))),
+            Features(needsIommu),
             Tag("cpu", CpuModel(), Tag("topology", With("sockets", sockets), With("cores", cores), With("threads", threads))),
             Tag("clock", Zone(), Timer("rtc", "tickpolicy", "catchup"), Timer("pit", "tickpolicy", "delay"), Timer("hpet", "present", "no"),
                 UsesHyperV ? Timer("hypervclock", "present", "yes") : null),
-            new GuestDevices(review, host, IsQ35).Build());
+            // A cluster manager takes a sleeping guest for a failed one.
+            Tag("pm", Tag("suspend-to-mem", With("enabled", "no")), Tag("suspend-to-disk", With("enabled", "no"))),
+            devices);
+    }
+
+    XElement Features(bool needsIommu)
+    {
+        var features = Tag("features", Tag("acpi"), Tag("apic"));
+        if (IsSecure)
+        {
+            features.Add(On("smm"));
+        }
+        if (needsIommu)
+        {
+            features.Add(Tag("ioapic", With("driver", "qemu")));
+        }
+        if (vm.IsWindows)
+        {
+            features.Add(HyperV());
+        }
+        else
+        {
+            features.Add(On("vmcoreinfo"));
+        }
+        return features;
+    }
+
+    XElement? HyperV()
+    {
+        if (!UsesHyperV)
+        {
+            review.Notes.Add("it gets no Hyper-V enlightenments, because they need KVM");
+            return null;
+        }
+        // They depend on each other, so the guest gets all or none.
+        var further = enlightenments.All(host.Enlightenments.Contains) ? enlightenments : [];
+        string[] lacking = [.. enlightenments.Except(further), "stimer direct", "frequencies", "reenlightenment"];
+        review.Notes.Add($"it lacks these Hyper-V enlightenments: {string.Join(", ", lacking)}");
+        return Tag("hyperv", On("relaxed"), On("vapic"), Tag("spinlocks", With("state", "on"), With("retries", 8191)), further.Select(On));
     }
 
     static XElement On(string feature) => Tag(feature, With("state", "on"));
@@ -56,7 +107,8 @@ sealed class GuestXml(VmReview review, TargetHost host)
         return Tag("os", With("firmware", isUefi ? "efi" : null), Tag("type", With("arch", "x86_64"), With("machine", machine), "hvm"),
             !isUefi ? null : Tag("firmware", new[] { "enrolled-keys", "secure-boot" }.Select(feature =>
                 Tag("feature", With("enabled", IsSecure ? "yes" : "no"), With("name", feature)))),
-            vm.Content.Flag("IsBootMenuEnabled") == true ? Tag("bootmenu", With("enable", "yes")) : null,
+            vm.Content.Flag("IsBootMenuEnabled") == true ? Tag("bootmenu", With("enable", "yes"), With("timeout", 30_000)) : null,
+            HasSerialConsole ? Tag("bios", With("useserial", "yes")) : null,
             Tag("smbios", With("mode", "sysinfo")));
     }
 
@@ -76,9 +128,26 @@ sealed class GuestXml(VmReview review, TargetHost host)
     XAttribute?[] Zone()
     {
         var given = vm.Content.Field("TimeZone");
-        var zone = given is "" or "Etc/GMT" or "Etc/UTC" or "UTC" ? ""
-            : TZConvert.KnownIanaTimeZoneNames.Contains(given) ? given : TZConvert.TryWindowsToIana(given, out var iana) ? iana : null;
-        review.Notes.AddRange(zone is null ? [$"its time zone '{given}' is unknown, so its clock runs in UTC"] : []);
-        return [With("offset", string.IsNullOrEmpty(zone) ? "utc" : "timezone"), With("timezone", zone)];
+        if (given is "" or "Etc/GMT" or "Etc/UTC" or "UTC")
+        {
+            return [With("offset", "utc")];
+        }
+        if (NamesOfZone(given).FirstOrDefault(host.HasZone) is { } zone)
+        {
+            return [With("offset", "timezone"), With("timezone", zone)];
+        }
+        review.Notes.Add($"its time zone '{given}' is unknown on this host, so its clock runs in UTC");
+        return [With("offset", "utc")];
+    }
+
+    /// <summary>The canonical name comes first, because another host may lack an old one such as Asia/Calcutta.</summary>
+    static string[] NamesOfZone(string given)
+    {
+        var name = TZConvert.TryWindowsToIana(given, out var iana) ? iana : given;
+        if (!TZConvert.KnownIanaTimeZoneNames.Contains(name))
+        {
+            return [];
+        }
+        return TZConvert.TryGetIanaCanonicalName(name, out var canonical) ? [canonical, name] : [name];
     }
 }

@@ -11,11 +11,15 @@ static class OvirtVerbs
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string[]> vms = new("vm") { Description = "names or UUIDs of VMs" };
-    static readonly Option<bool> all = new("--all") { Description = "all VMs except the hosted engine" };
     static readonly Option<bool> start = new("--start") { Description = "also start the guests on this host" };
     static readonly Option<bool> print = new("--print") { Description = "only print the libvirt definitions" };
     static readonly Option<bool> yes = new("--yes") { Description = "do not ask for confirmation" };
     static readonly Option<bool> newTpm = new("--new-tpm") { Description = "give VMs with a TPM a new, empty one" };
+
+    static readonly Option<bool> all = new("--all")
+    {
+        Description = "all VMs that are down and have a writable disk in an adopted domain, except the hosted engine",
+    };
 
     static readonly Option<string[]> networks = new("--network")
     {
@@ -93,9 +97,9 @@ static class OvirtVerbs
         {
             var import = new VmImport(review, site.Names, host, nodes);
             import.Plan(defined, guests);
-            if (parsed.GetValue(all) && review.Vm is { IsHostedEngine: true })
+            if (parsed.GetValue(all) && review.SkipReason is { } reason)
             {
-                import.Skip();
+                import.Skip(reason);
             }
             return import;
         });

@@ -20,6 +20,12 @@ sealed record TargetHost(bool HasKvm, string[] Machines, string[] Displays, stri
     /// <summary>An older libvirt ignores an NBD disk's <c>reconnect</c> element, but its schema rejects it.</summary>
     public bool KnowsReconnect { get; init; }
 
+    /// <summary>The Hyper-V enlightenments that its KVM offers.</summary>
+    public string[] Enlightenments { get; init; } = [];
+
+    /// <summary>QEMU silently uses UTC for a time zone that the host lacks.</summary>
+    public Func<string, bool> HasZone { get; init; } = zone => File.Exists($"/usr/share/zoneinfo/{zone}");
+
     public static async Task<TargetHost> ReadAsync()
     {
         var capabilities = XElement.Parse(await Virsh.CallAsync("capabilities"));
@@ -37,6 +43,7 @@ sealed record TargetHost(bool HasKvm, string[] Machines, string[] Displays, stri
             [.. File.ReadLines("/proc/net/dev").Skip(2).Select(line => line.Split(':')[0].Trim())],
             networks.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
+            Enlightenments = [.. devices.Descendants("hyperv").Elements("enum").Elements("value").Select(value => value.Value)],
             KnowsReconnect = !Version.TryParse(await Virsh.CallAsync("--version"), out var version) || version >= new Version(9, 2),
         };
     }

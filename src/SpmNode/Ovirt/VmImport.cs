@@ -21,10 +21,12 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
 
     NodeClient Node => nodes.Values.First();
 
-    public void Skip()
+    public void Skip(string reason)
     {
         state = VmReport.Skipped;
         review.Problems.Clear();
+        review.Notes.Clear();
+        review.Notes.Add(reason);
     }
 
     /// <param name="defined">The UUIDs of libvirt's domains on this host.</param>

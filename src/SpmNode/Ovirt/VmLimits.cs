@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
 using OvirtSpm.Guests.Definitions;
@@ -39,6 +40,13 @@ static class VmLimits
             ((vm.Section("AffinityGroups") ?? vm.Section("AffinityLabels")) is not null, "affinity"),
             (Has("DedicatedVmForVds") || Has("CpuPinning") || vm.Content.Number("CpuPinningPolicy") > 0, "host and CPU pinning"),
             (vm.Section("NumaNode") is not null, "NUMA nodes"),
+            (vm.Content.Number("NumOfIoThreads") > 0, "I/O threads"),
+            (vm.Content.Flag("MultiQueuesEnabled") == true || vm.Content.Flag("VirtioScsiMultiQueuesEnabled") == true, "multiqueue"),
+            (HasHotPlugRoom(vm), "CPU and memory hot plug"),
+            (vm.Devices("video").Count() > 1 || Parameters(vm, "video").Any(video => video.Number("heads") > 1), "further monitors"),
+            (Parameters(vm, "rng").Any(rng => rng.Field("source") == "hwrng" || rng.Field("bytes") != ""), "the RNG's source and rate"),
+            (vm.Devices("disk").Any(drive => drive.Field("Device") == "floppy"), "the floppy drive"),
+            (vm.Content.Flag("IsRunAndPause") == true, "starting paused"),
             (vm.Section("UserDomains") is not null, "permissions"),
             (vm.HasInitialization, "cloud-init and Sysprep settings"),
             (Has("kernel_url"), "direct kernel boot"),
@@ -49,11 +57,20 @@ static class VmLimits
             (dropped is not [], $"not carried over: {string.Join(", ", dropped)}"),
             (HasSnapshot(vm, "NEXT_RUN"), "it has pending changes for its next run, which are not applied"),
             (vm.Firmware >= OvirtFirmware.Q35Uefi, "it gets new UEFI variables, so it needs the fallback boot loader EFI/BOOT/BOOTX64.EFI"),
-            (vm.Devices("tpm").Any(), "the keys in its TPM are not carried over"),
-            (vm.IsHostedEngine, "it is the hosted engine, which could fence its former hosts once it runs, so --all skips it"));
+            (vm.Devices("tpm").Any(), "the keys in its TPM are not carried over"));
     }
 
     static IEnumerable<string> Those(params (bool Applies, string Text)[] all) => all.Where(one => one.Applies).Select(one => one.Text);
+
+    static IEnumerable<XElement> Parameters(OvirtVm vm, string type) => vm.Devices(type).SelectMany(item => item.Children("SpecParams"));
+
+    static bool HasHotPlugRoom(OvirtVm vm)
+    {
+        var cpu = vm.ItemsOf(OvirtVm.Cpu).FirstOrDefault();
+        var cpus = cpu.Number("num_of_sockets") * cpu.Number("cpu_per_socket") * (cpu.Number("threads_per_cpu") ?? 1);
+        var memory = vm.ItemsOf(OvirtVm.Memory).FirstOrDefault().Number("VirtualQuantity");
+        return cpu.Number("max_num_of_vcpus") > cpus || vm.Content.Number("MaxMemorySizeMb") > memory;
+    }
 
     static bool HasSnapshot(OvirtVm vm, string type) => vm.Snapshots.Any(snapshot => snapshot.Field("Type") == type);
 

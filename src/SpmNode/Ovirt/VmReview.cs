@@ -23,6 +23,11 @@ sealed class VmReview
         }
         Problems.AddRange(VmLimits.Obstacles(Vm, allowsNewTpm));
         Notes.AddRange(VmLimits.Losses(Vm));
+        SkipReason = ReasonToSkip(Vm, stored.MayBeUp);
+        if (SkipReason is not null)
+        {
+            Notes.Add(SkipReason);
+        }
         if (domains.Any(domain => domain.Ovfs.Any(copy => copy.Id == Id && copy.Vm is null)))
         {
             Notes.Add("another copy of its OVF is damaged, and may have been newer");
@@ -63,6 +68,26 @@ sealed class VmReview
     public List<string> Problems { get; } = [];
 
     public List<string> Notes { get; } = [];
+
+    /// <summary>Why <c>--all</c> leaves the VM out; null if it does not.</summary>
+    public string? SkipReason { get; }
+
+    string? ReasonToSkip(OvirtVm vm, bool mayBeUp)
+    {
+        const string ByName = "so --all skips it. Import it by its name once it cannot run in oVirt";
+        if (vm.IsHostedEngine)
+        {
+            return "it is the hosted engine, which could fence its former hosts once it runs, so --all skips it";
+        }
+        // Only the lock on a writable disk prevents a second instance.
+        if (!vm.Disks.Any(disk => disk is { IsImage: true, IsPlugged: true, IsReadOnly: false } && IsHere(disk)))
+        {
+            return $"it has no writable disk in these domains and may still run in oVirt, {ByName}";
+        }
+        return mayBeUp ? $"the OVF store does not record it as down, {ByName}" : null;
+    }
+
+    bool IsHere(OvirtDisk disk) => domains.Any(domain => domain.Domain == disk.Domain || domain.Images.Contains(disk.Image));
 
     /// <returns>Why the disk cannot be used, or null.</returns>
     string? Locate(OvirtDisk disk)

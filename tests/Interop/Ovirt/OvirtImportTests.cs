@@ -31,8 +31,9 @@ public sealed class OvirtImportTests : IAsyncLifetime
     {
         Assert.SkipUnless(CliTool.Exists("libvirtd") && CliTool.Exists("virsh"), "libvirt is not installed");
         using var share = await OvirtShare.CreateAsync("NFS");
-        Array.ForEach([1, 2, 3], disk => share.AddChain(disk, disk == 1 ? 3 : 1));
-        share.AddStore(9, Store(web, db, new OvfSample(3, "win").With(0, "tpm", "tpm"), new OvfSample(4, "HostedEngine")));
+        Array.ForEach([1, 2, 3, 4], disk => share.AddChain(disk, disk == 1 ? 3 : 1));
+        var win = new OvfSample(3, "win").WithDisk(4, "c").With(0, "tpm", "tpm");
+        share.AddStore(9, Store(web, db, win, new OvfSample(4, "HostedEngine")));
         await CliTool.RunAsync("sh", "-ec", $"""
             qemu-img create -f qcow2 -F raw -b ../{Image(1)}/{Volume(1, 1)} {share.FileOf(1, 2)}
             qemu-img create -f qcow2 -F qcow2 -b ../{Image(1)}/{Volume(1, 2)} {share.FileOf(1, 3)}

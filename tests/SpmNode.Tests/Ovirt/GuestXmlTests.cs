@@ -10,6 +10,8 @@ public sealed class GuestXmlTests
     static readonly TargetHost host = new(true, ["pc", "q35", "pc-i440fx-7.2"], ["vga", "vnc"], ["ovirtmgmt"], ["default"])
     {
         Mapped = new() { ["Lab net"] = "default" },
+        HasZone = zone => zone is "Europe/Berlin" or "Asia/Kolkata" or "Asia/Calcutta",
+        Enlightenments = ["relaxed", "vpindex", "runtime", "synic", "stimer", "reset", "tlbflush", "ipi"],
     };
 
     static readonly OvfSample plain = new(1, "vm");
@@ -24,6 +26,10 @@ public sealed class GuestXmlTests
     [InlineData("CustomCpuName", "Broadwell,+ssbd,-hle", "cpu/model | cpu/feature/@*", "Broadwell require ssbd disable hle")]
     [InlineData("UseHostCpu", "true", "cpu/@mode", "host-passthrough")]
     [InlineData("TimeZone", "W. Europe Standard Time", "clock/@*", "timezone Europe/Berlin")]
+    [InlineData("TimeZone", "Asia/Calcutta", "clock/@*", "timezone Asia/Kolkata")]
+    [InlineData("TimeZone", "India Standard Time", "clock/@*", "timezone Asia/Kolkata")]
+    [InlineData("TimeZone", "Asia/Katmandu", "clock/@*", "utc")]
+    [InlineData("Origin", "3", "pm/*/@enabled", "no no")]
     [InlineData("TimeZone", "/etc/shadow", "clock/@*", "utc")]
     [InlineData("SerialNumberPolicy", "1", "sysinfo//entry[@name='serial']", "00000001-cccc-4ccc-8ccc-cccccccccccc")]
     [InlineData("Description", "&lt;/description>&amp;", "description", "</description>&")]
@@ -58,6 +64,42 @@ public sealed class GuestXmlTests
     [Fact]
     public void A_host_without_SPICE_gets_one_VNC_console_on_loopback() => Assert.Equal("vga vnc yes 127.0.0.1", Values(
         plain.With(20, "video", "qxl").With(26, "graphics", "spice").With(26, "graphics", "vnc"), "//video/model/@type | //graphics/@*"));
+
+    [Theory]
+    [InlineData("rhel_6x64", 1, 6)]
+    [InlineData("rhel_5", 2, 6)]
+    [InlineData("rhel_6x64", 0, 0)]
+    [InlineData("rhel_7x64", 1, 0)]
+    public void Every_virtio_device_of_an_old_system_on_q35_is_transitional(string system, int firmware, int expected)
+    {
+        var vm = (plain with { System = system, Settings = $"<BiosType>{firmware}</BiosType>" }).WithDisk(1, "a")
+            .WithDisk(2, "b", bus: "VirtIO_SCSI").WithNic(1, "ovirtmgmt").With(0, "rng", "virtio").With(0, "balloon", "memballoon");
+
+        Assert.Equal(expected, Values(vm, "//@*").Split(' ').Count(value => value == "virtio-transitional"));
+    }
+
+    [Fact]
+    public void Windows_gets_the_enlightenments_that_the_host_offers() =>
+        Assert.Equal("on on", Values(plain with { System = "windows_11" }, "features/hyperv/synic/@state | features/hyperv/stimer/@state"));
+
+    [Fact]
+    public void A_watchdog_without_an_action_does_not_reset_the_guest() =>
+        Assert.Equal("none", Values(plain.With(0, "watchdog", "watchdog"), "//watchdog/@action"));
+
+    [Theory]
+    [InlineData("NumOfIoThreads", "1", "I/O threads")]
+    [InlineData("MultiQueuesEnabled", "true", "multiqueue")]
+    [InlineData("MaxMemorySizeMb", "4096", "hot plug")]
+    [InlineData("TimeZone", "Asia/Katmandu", "its clock runs in UTC")]
+    public void A_setting_that_is_not_translated_is_reported(string setting, string value, string expected)
+    {
+        var vm = plain with { Settings = $"<{setting}>{value}</{setting}>" };
+        var review = new VmReview(OvfStore.Read(OvfSample.Store(vm))[0], [], allowsNewTpm: false);
+
+        new GuestXml(review, host).Build();
+
+        Assert.Contains(review.Notes, note => note.Contains(expected));
+    }
 
     static string Values(OvfSample vm, string path)
     {

@@ -132,5 +132,36 @@ public sealed class OvirtSiteTests : IAsyncLifetime
         Assert.Contains(site.Vms[1].Notes, note => note.Contains("older than the chain"));
     }
 
+    [Theory]
+    [InlineData("down", null)]
+    [InlineData("up", "does not record it as down")]
+    [InlineData("damaged status", "does not record it as down")]
+    [InlineData("no disk", "no writable disk")]
+    [InlineData("read-only disk", "no writable disk")]
+    [InlineData("unplugged disk", "no writable disk")]
+    [InlineData("direct LUN", "no writable disk")]
+    [InlineData("hosted engine", "hosted engine")]
+    public async Task Only_a_VM_that_is_down_and_has_a_writable_disk_here_is_among_all(string state, string? reason)
+    {
+        var bare = new OvfSample(2, "db");
+        var vm = state switch
+        {
+            "no disk" => bare,
+            "read-only disk" => bare.WithDisk(2, "a", attributes: "ovf:read-only='true'"),
+            "unplugged disk" => bare.WithDisk(2, "a", item: "<IsPlugged>false</IsPlugged>"),
+            "direct LUN" => bare.WithDisk(5, "a", attributes: "ovf:lun_id='3600a'"),
+            "hosted engine" => db with { Settings = "<Origin>6</Origin>" },
+            _ => db,
+        };
+        var metadata = $$$"""{"VM Status":{"{{{(state == "up" ? db.Id : web.Id)}}}":1}}""";
+        share.AddStore(8, OvfSample.Store(vm));
+        share.AddStore(9, OvfSample.Store([(vm.Id, $"{vm}")], state == "damaged status" ? "{" : metadata));
+
+        var review = Assert.Single((await ReadAsync()).Vms);
+
+        Assert.Equal(reason is null, review.SkipReason is null);
+        Assert.Equal(reason is null ? 0 : 1, review.Notes.Count(note => note.Contains(reason ?? "--all")));
+    }
+
     async Task<OvirtSite> ReadAsync() => new([await new DirectoryPlace(share.Path).ReadOvirtAsync()], allowsNewTpm: false);
 }
