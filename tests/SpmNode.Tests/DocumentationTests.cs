@@ -13,10 +13,15 @@ public sealed class DocumentationTests
         Assert.True(broken.Count == 0, string.Join('\n', broken));
     }
 
+    /// <summary>A guide is read once. The pages that README lists as reference are for looking things up, and may be longer.</summary>
     [Fact]
-    public void No_guide_exceeds_3000_words() => Assert.All(
-        FilesIn("docs", "*.md").Where(page => !Regex.IsMatch(Path.GetFileName(page), "^(reference|rules)")),
-        page => Assert.InRange(Regex.Count(File.ReadAllText(page), @"\S+"), 1, 3000));
+    public void No_guide_exceeds_1800_words()
+    {
+        var guides = FilesIn("docs", "*.md")
+            .Where(page => !Regex.IsMatch(Path.GetFileName(page), "^(reference|rules|limits|performance|troubleshooting)"))
+            .Append(Clone.At("README.md"));
+        Assert.All(guides, page => Assert.InRange(Regex.Count(File.ReadAllText(page), @"\S+"), 1, 1800));
+    }
 
     /// <summary>The page quotes a message as bold code, with an ellipsis for each variable part.</summary>
     [Fact]
