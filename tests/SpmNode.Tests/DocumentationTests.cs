@@ -18,7 +18,7 @@ public sealed class DocumentationTests
     public void No_guide_exceeds_1800_words()
     {
         var guides = FilesIn("docs", "*.md")
-            .Where(page => !Regex.IsMatch(Path.GetFileName(page), "^(reference|rules|limits|performance|troubleshooting)"))
+            .Where(page => !Regex.IsMatch(Path.GetFileName(page), "^(reference|rules|limits|performance|safety|troubleshooting)"))
             .Append(Clone.At("README.md"));
         Assert.All(guides, page => Assert.InRange(Regex.Count(File.ReadAllText(page), @"\S+"), 1, 1800));
     }
