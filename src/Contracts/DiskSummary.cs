@@ -1,11 +1,9 @@
-using System.Text.RegularExpressions;
-
 namespace OvirtSpm.Contracts;
 
 /// <summary>A disk or a template, with its snapshots. Derived from the volume list, so it works with every node and storage kind.</summary>
 /// <param name="Top">The volume that a guest writes to.</param>
 /// <param name="Snapshots">The snapshots, newest first. One that several disks are based on is listed under each of them.</param>
-public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeReply> Snapshots)
+public sealed record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeReply> Snapshots)
 {
     public string Name => Top.Alias ?? Top.Volume;
 
@@ -18,7 +16,8 @@ public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeRe
         [.. Top.Problems, .. Snapshots.SelectMany(one => one.Problems.Select(problem => $"snapshot '{SnapshotName(one)}': {problem}"))];
 
     /// <summary>Where a volume is active, without the host ids.</summary>
-    public static IReadOnlyList<string> HostsOf(VolumeReply volume) => [.. volume.ActiveOn.Select(host => HostId().Replace(host, ""))];
+    public static IReadOnlyList<string> HostsOf(VolumeReply volume) =>
+        [.. ActiveHost.Of(volume).Select(user => user.Describe(withHostId: false))];
 
     public static string SnapshotName(VolumeReply snapshot) =>
         snapshot.Alias is { } alias ? alias[(alias.LastIndexOf('@') + 1)..] : snapshot.Volume;
@@ -41,7 +40,4 @@ public sealed partial record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeRe
         }
         return [.. disks.OrderBy(disk => disk.Name, StringComparer.OrdinalIgnoreCase)];
     }
-
-    [GeneratedRegex(@" \(host id \d+\)")]
-    private static partial Regex HostId();
 }

@@ -18,6 +18,9 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>The transport error, if no response arrived. The message then comes from the client, not from the node.</summary>
     public string? TransportError { get; init; }
 
+    /// <summary>The address that the client contacted, if no response arrived from there.</summary>
+    public Uri? SilentNode { get; init; }
+
     /// <summary>No connection was established, so the request did not arrive.</summary>
     public bool NeverSent { get; init; }
 

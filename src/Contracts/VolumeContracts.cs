@@ -51,6 +51,9 @@ public sealed record VolumeReply(
     /// </summary>
     public string? Part { get; init; }
 
+    /// <summary>The hosts of <see cref="ActiveOn"/>, for programs. Null if there are none, and from nodes before version 1.2.0.</summary>
+    public IReadOnlyList<ActiveHost>? ActiveHosts { get; init; }
+
     /// <summary>Set for a snapshot that a clone, a compaction or a drain took for itself.</summary>
     public bool? Temporary { get; init; }
 
@@ -88,6 +91,9 @@ public sealed record ListVolumesRequest : IPoolRequest<IReadOnlyList<VolumeReply
 /// <param name="Volume">A UUID, a unique UUID prefix or an alias, as in every request for an existing volume.</param>
 public sealed record GetVolumeRequest(string Volume) : IPoolRequest<VolumeReply>
 {
+    /// <summary>The reason of a refusal because no volume has the given name or UUID.</summary>
+    public const string NoMatch = "NO_SUCH_VOLUME";
+
     bool IPoolRequest.OnlyReads => true;
 }
 

@@ -28,7 +28,8 @@ static class Failures
         }
         catch (Refusal refusal)
         {
-            return Report(refusal.Message, refusal.Code.ToString(), refusal.Reason, refusal.Host);
+            var advice = current.Value?.WhenSilent is { } at && refusal.SilentNode?.OriginalString == at.Node ? $" {at.Advice}" : "";
+            return Report(refusal.Message + advice, refusal.Code.ToString(), refusal.Reason, refusal.Host);
         }
         catch (OperationCanceledException stopped)
         {
@@ -65,10 +66,6 @@ static class Failures
     {
         code = reason == Defects.Reason ? Defect : code;
         var mode = current.Value ?? new Mode(Json: false);
-        if (code == nameof(RefusalCode.Unavailable) && mode.WhenSilent is { } at && message.Contains(at.Node, StringComparison.Ordinal))
-        {
-            message = $"{message} {at.Advice}";
-        }
         if (code == nameof(RefusalCode.Conflict) && mode.OnConflict is { } advice)
         {
             message = $"{message} {advice}";

@@ -4,9 +4,8 @@ namespace OvirtSpm.VolumeOps;
 static class VolumeDescription
 {
     /// <param name="maximumBytes">The volume's maximum allocation.</param>
-    /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
     public static VolumeReply Describe(
-        VolumeInfo volume, DiskMap disks, bool hasChildren, long maximumBytes, IReadOnlyList<string> activeOn) => new(
+        VolumeInfo volume, DiskMap disks, bool hasChildren, long maximumBytes, IReadOnlyList<ActiveHost> users) => new(
         volume.Name,
         (volume.Slot?.Image ?? volume.Tags.Image ?? Guid.Empty).ToString(),
         volume.Parent == Guid.Empty ? null : volume.Parent.ToString(),
@@ -19,11 +18,12 @@ static class VolumeDescription
         maximumBytes,
         volume.Tags.Slot is 0 ? null : volume.Tags.Slot,
         State(volume),
-        activeOn,
+        [.. users.Select(user => user.Describe(withHostId: true))],
         [.. volume.Problems.Select(problem => problem.Text)],
         volume.Slot?.Description, volume.Slot?.Legality.ToString().ToLowerInvariant(), volume.Slot?.Generation,
         Flat: volume.Slot?.IsFlat() == true ? true : null)
     {
+        ActiveHosts = users is [] ? null : users,
         Content = Formats.Ovirt.OvirtContent.Of(volume.Slot),
         Disk = disks.IdOf(volume)?.ToString(),
         Part = NameOf(disks.PartOf(volume)),

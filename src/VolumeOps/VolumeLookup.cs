@@ -7,7 +7,7 @@ static class VolumeLookup
     {
         VolumeResolution.Found found => found.Volume,
         VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
-        VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + "."),
+        VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + ".").Because(GetVolumeRequest.NoMatch),
         _ => throw new InvalidOperationException("a closed set of resolutions"),
     };
 

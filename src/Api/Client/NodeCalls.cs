@@ -181,7 +181,8 @@ sealed class NodeCalls : IDisposable
 
     Refusal Silent(string why, string message, bool neverSent = false) => new(RefusalCode.Unavailable, known?.Describe(why) ?? message)
     {
-        TransportError = why, NeverSent = neverSent, Reason = known is null ? null : FailoverReasons.SpmLost,
+        TransportError = why, NeverSent = neverSent, SilentNode = known is null ? Node : null,
+        Reason = known is null ? null : FailoverReasons.SpmLost,
     };
 
     /// <summary>

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json;
-using OvirtSpm.Formats.Volume;
 
 namespace OvirtSpm.Api.Client;
 
@@ -52,10 +51,17 @@ sealed partial class NodeClient : IPeerNode, IDisposable
         return this;
     }
 
-    /// <summary>Like <see cref="OnAsync"/>, without its check, which would fail while the host's node restarts.</summary>
-    public NodeClient Toward(int host)
+    /// <summary>Directs all further requests to the node of a guest's task. A node forwards the requests for other tasks itself.</summary>
+    public Task<NodeClient> AtTaskAsync(string? task) =>
+        OnAsync(TaskId.Parse(task) is { Owner: TaskOwner.Guest, Host: var host } ? $"{host}" : null);
+
+    /// <summary>Like <see cref="AtTaskAsync"/>, without the check, which would fail while the task's node restarts.</summary>
+    public NodeClient TowardTask(string task)
     {
-        calls.TargetHost($"{host}");
+        if (TaskId.Parse(task) is { Owner: TaskOwner.Guest, Host: var host })
+        {
+            calls.TargetHost($"{host}");
+        }
         return this;
     }
 
@@ -108,7 +114,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     {
         if (progress is not null && request is ITaskRequest { IsLong: true } work)
         {
-            return (TReply)await new TaskWatch(this, progress, stop).RunAsync(work);
+            return (TReply)await TaskWatch.RunAsync(this, work, progress, stop);
         }
         var (method, path, body) = PoolRoutes.CallOf(request);
         return await SendAsync<TReply>(method, path, body);
@@ -332,9 +338,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
         return ValueTask.CompletedTask;
     }
 
-    static string TaskPath(string task) =>
-        (LiveMark.TryParseTask(task, out _, out _) ? "v1/guest-tasks/" : DiskRoutes.HostOf(task) is null ? "v1/tasks/" : "v1/disk-tasks/")
-        + Uri.EscapeDataString(task);
+    static string TaskPath(string task) => $"{TaskId.Parse(task).Route}/{Uri.EscapeDataString(task)}";
 
     static string Attachment(string disk) => "v1/attachments/" + Uri.EscapeDataString(disk);
 

@@ -8,9 +8,10 @@ delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<
 
 /// <summary>Imports and exports local files through the SPM's HTTP API. Zero ranges are not transferred as data.</summary>
 /// <param name="open">Opens the guest-visible content of an image file.</param>
-sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
+sealed class RemoteTransfer(
+    ConnectNode connect, string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
 {
-    readonly NodeClient asked = TokenClient.OfUser(url);
+    readonly NodeClient asked = connect(url);
     readonly RequestIds ids = new(0, Guid.NewGuid());
 
     /// <summary>Creates the file of an export.</summary>
@@ -225,7 +226,7 @@ sealed class RemoteTransfer(string url, Func<ImageSource, CancellationToken, Tas
     /// this user may have access through no other.
     /// </summary>
     async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
-        ? TokenClient.OfUser(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
+        ? connect(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
         : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.")
             .Because(FailoverReasons.NoSpm);
 }

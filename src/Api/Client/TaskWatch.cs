@@ -1,77 +1,145 @@
-using System.Diagnostics;
-
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Polls a task on the SPM until it finishes, even across a failover.</summary>
-sealed class TaskWatch(NodeClient node, IProgress<double> progress, CancellationToken stop)
+/// <summary>Polls a task of any kind until it ends, across a failover or a restart of its node.</summary>
+/// <param name="node">A client that reaches the task's node; see <see cref="NodeClient.AtTaskAsync"/>.</param>
+sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
 {
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>
-    /// How long to wait for an SPM. This only has to cover a failover, because the task's outcome can also be queried later.
-    /// </summary>
+    /// <summary>An SPM that is frozen accepts a connection and never answers, while its successor does.</summary>
+    static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>This only has to cover a failover, because the task's outcome can also be queried later.</summary>
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(5);
 
+    readonly TaskOwner owner = TaskId.Parse(task.Task).Owner;
+
+    public NodeClient Node => node;
+
+    /// <summary>The task's state at the last reply.</summary>
+    public TaskReply Reply { get; private set; } = task;
+
+    /// <summary>Starts a task on the SPM, and waits for its result.</summary>
     /// <returns>
     /// The task's result. If that was not retained: the volume's current state, or for a deletion a reply with 0 bytes freed.
     /// </returns>
-    /// <exception cref="OperationCanceledException">The task was cancelled and has stopped.</exception>
-    public async Task<object> RunAsync(ITaskRequest request)
+    public static async Task<object> RunAsync(NodeClient node, ITaskRequest request, IProgress<double> progress, CancellationToken stop)
     {
-        // The request id becomes the task id.
-        var ended = await EndOfAsync(request.Request, await node.BeginAsync(request));
-        return request is DeleteVolumeRequest
-            ? ended.Deleted ?? new DeleteVolumeReply(request.Volume, 0, 0)
-            : ended.Result ?? await node.AskAsync(new GetVolumeRequest(request.Volume));
-    }
-
-    public async Task<TaskReply> EndOfAsync(string? id, TaskReply task)
-    {
+        var begun = await node.BeginAsync(request);
         // Poll by the request id, whatever the reply contains: the next SPM knows the task only by that id.
-        task = await FollowAsync(id is null ? task : task with { Task = id });
-        if (task.State == "cancelled" || (stop.IsCancellationRequested && task.State == "failed"))
+        var watch = new TaskWatch(node, begun with { Task = request.Request ?? begun.Task }, TimeProvider.System);
+        var ended = await watch.FollowAsync(progress, stop);
+        if (request is DeleteVolumeRequest)
         {
-            throw new OperationCanceledException($"task {task.Task} was cancelled and rolled back");
+            return ended.Deleted ?? new DeleteVolumeReply(request.Volume, 0, 0);
         }
-        var code = Enum.TryParse<RefusalCode>(task.Code, out var known) ? known : RefusalCode.Unavailable;
-        return task.Error is { } why ? throw new Refusal(code, why) { Reason = task.Reason } : task;
+        return ended.Result ?? await node.AskAsync(new GetVolumeRequest(request.Volume));
     }
 
-    async Task<TaskReply> FollowAsync(TaskReply task)
+    /// <summary>Looks up a task that another command has started, even while the pool is between two SPMs.</summary>
+    /// <exception cref="Refusal">The task is unknown, or the contacted node itself does not respond.</exception>
+    public static async Task<TaskWatch> FindAsync(NodeClient node, string id, TimeProvider clock)
     {
-        var (cancelled, reported, lastReply) = (false, false, Stopwatch.GetTimestamp());
-        while (!task.HasEnded)
+        try
         {
-            progress.Report(task.Progress);
+            return new TaskWatch(node, await AskAsync(node.TaskAsync(id), clock), clock);
+        }
+        catch (Refusal absent) when (IsBetweenSpms(absent))
+        {
+            return new TaskWatch(node, new TaskReply(id, Kind: "", Volume: "", "running", Progress: 0, CanCancel: false), clock);
+        }
+    }
+
+    public static bool IsBetweenSpms(Refusal? failure) =>
+        failure is { Code: RefusalCode.NotLeader } or { Reason: FailoverReasons.NoSpm or FailoverReasons.SpmLost };
+
+    /// <summary>Like <see cref="PollAsync"/>, for a caller that needs the task to succeed.</summary>
+    /// <exception cref="Refusal">The task has failed.</exception>
+    /// <exception cref="WorkCancelledException">The task was cancelled and has stopped.</exception>
+    public async Task<TaskReply> FollowAsync(IProgress<double>? progress, CancellationToken stop, Func<TaskReply, bool>? isEnough = null)
+    {
+        var last = await PollAsync(progress, stop, isEnough);
+        var isCancelled = last.State == "cancelled";
+        if (owner == TaskOwner.Spm && (isCancelled || last.State == "failed" && stop.IsCancellationRequested))
+        {
+            throw new WorkCancelledException($"task {last.Task} was cancelled and rolled back.");
+        }
+        if (last.Error is { } error)
+        {
+            var code = Enum.TryParse<RefusalCode>(last.Code, out var known) ? known : RefusalCode.Unavailable;
+            throw new Refusal(code, $"{error} {last.Guest?.Remark}".TrimEnd()) { Reason = last.Reason };
+        }
+        if (isCancelled || last.State == "failed")
+        {
+            throw new WorkCancelledException($"task {last.Task} was cancelled. {last.Guest?.Remark}".TrimEnd());
+        }
+        return last;
+    }
+
+    /// <summary>Polls until the task has ended in any state, or <paramref name="isEnough"/> is true.</summary>
+    /// <param name="stop">Cancels the task. The call then waits for the cancellation to complete.</param>
+    public async Task<TaskReply> PollAsync(IProgress<double>? progress, CancellationToken stop, Func<TaskReply, bool>? isEnough = null)
+    {
+        var repliedAt = clock.GetTimestamp();
+        var hasSentCancel = false;
+        string? reported = null;
+        while (!Reply.HasEnded && isEnough?.Invoke(Reply) != true)
+        {
+            string? waits;
             try
             {
-                if (stop.IsCancellationRequested && !cancelled)
-                {
-                    task = await node.CancelTaskAsync(task.Task);
-                    cancelled = true;
-                }
-                else
-                {
-                    task = await node.TaskAsync(task.Task, PollInterval);
-                }
-                (reported, lastReply) = (false, Stopwatch.GetTimestamp());
+                var cancels = stop.IsCancellationRequested && !hasSentCancel;
+                Reply = await AskAsync(cancels ? node.CancelTaskAsync(Reply.Task) : node.TaskAsync(Reply.Task, PollInterval), clock);
+                hasSentCancel |= cancels;
+                repliedAt = clock.GetTimestamp();
+                waits = DescribeWait();
+                progress?.Report(Reply.Progress);
             }
-            catch (Refusal gone) when (gone.Code is RefusalCode.Unavailable or RefusalCode.NotLeader
-                && Stopwatch.GetElapsedTime(lastReply) < SilenceLimit)
+            catch (Refusal silent) when (silent.Code is RefusalCode.Unavailable or RefusalCode.NotLeader
+                && clock.GetElapsedTime(repliedAt) < SilenceLimit)
             {
-                // A new SPM is being elected, and will know the task's outcome.
-                if (!reported)
-                {
-                    reported = true;
-                    (progress as IWaitProgress)?.ReportWait($"{gone.Message} Waiting for the SPM.");
-                }
-                await Task.Delay(PollInterval, CancellationToken.None);
+                // A node that restarts resumes its task, and does not remember the cancellation.
+                hasSentCancel &= owner == TaskOwner.Spm;
+                waits = DescribeSilence();
+                // The next SPM will answer. A node that is down may stay down, so the user can stop waiting for it.
+                await Task.Delay(PollInterval, clock, owner == TaskOwner.Spm ? CancellationToken.None : stop);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {
-                throw Refusal.Unknown($"the SPM that ran the task stopped before making any change. It is safe to retry. {lost.Message}");
+                throw Refusal.Unknown(DescribeLoss(lost));
+            }
+            if (waits is not null && waits != reported)
+            {
+                reported = waits;
+                (progress as IWaitProgress)?.ReportWait(waits);
             }
         }
-        return task;
+        return Reply;
     }
+
+    static async Task<TaskReply> AskAsync(Task<TaskReply> asking, TimeProvider clock)
+    {
+        try
+        {
+            return await asking.WaitAsync(ReplyTimeout, clock);
+        }
+        catch (TimeoutException)
+        {
+            throw Refusal.Unavailable($"the task's node did not answer within {ReplyTimeout.TotalSeconds:0} s.")
+                .Because(FailoverReasons.SpmLost);
+        }
+    }
+
+    string? DescribeWait() => (Reply.Guest?.Waits ?? Reply.Details?.Waits) is { } why ? $"task {Reply.Task} is waiting: {why}" : null;
+
+    string DescribeSilence() => $"task {Reply.Task} is waiting: " + owner switch
+    {
+        TaskOwner.Spm => "no SPM is responding. Waiting for the SPM.",
+        TaskOwner.Guest => "the guest's node is not responding. It resumes the task when it is back.",
+        _ => "its node is not responding.",
+    };
+
+    string DescribeLoss(Refusal lost) => owner == TaskOwner.Spm
+        ? $"the SPM that ran the task stopped before making any change. It is safe to retry. {lost.Message}"
+        : $"{lost.Message} 'spm volume list' shows the outcome.";
 }

@@ -1,17 +1,15 @@
 namespace OvirtSpm.Api.Client;
 
+/// <summary>Opens a client with the rights of one user, such as <see cref="TokenClient.OfUser"/> for the user of a command.</summary>
+/// <param name="timeout">The longest wait for one reply.</param>
+delegate NodeClient ConnectNode(string url, TimeSpan? timeout = null, SpmSilence? spm = null);
+
 /// <summary>Creates node clients that use HTTPS and a token if one is given, and the unchanged address otherwise.</summary>
 static class TokenClient
 {
-    static readonly AsyncLocal<(Caller User, bool WaitsForFailover)?> delegation = new();
-
-    /// <summary>In a node: makes <see cref="OfUser"/> act for a request's caller, for the rest of the calling async method.</summary>
-    public static void ActFor(Caller user, bool waitsForFailover = false) => delegation.Value = (user, waitsForFailover);
-
     /// <summary>Authenticates with <c>SPM_TOKEN</c>, which may contain one token for each of several pools.</summary>
     public static NodeClient OfUser(string url, TimeSpan? timeout = null, SpmSilence? spm = null) =>
-        delegation.Value is var (user, waits) ? new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waits }.For(user)
-        : Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isForeign: false, "SPM_TOKEN");
+        Of(url, Environment.GetEnvironmentVariable("SPM_TOKEN"), timeout, spm, isForeign: false, "SPM_TOKEN");
 
     /// <param name="isForeign">The node belongs to another pool, so its redirects are not followed.</param>
     /// <param name="source">The origin of the token, for error messages.</param>

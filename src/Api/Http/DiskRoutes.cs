@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using static System.Net.Http.HttpMethod;
@@ -54,7 +53,7 @@ static class DiskRoutes
         app.MapDelete("/v1/disk-tasks/{task}", Role.Operator, "task cancel {task}",
             async (string task, HttpRequest http) =>
             // The node that runs a task records its cancellation.
-            await Disks().CancelAsync(Who(http), task) is var reply && HostOf(task) == node.Status().HostId
+            await Disks().CancelAsync(Who(http), task) is var reply && TaskId.Parse(task).Host == node.Status().HostId
                 ? TaskRoutes.Cancelled(node, http, reply) : reply);
         foreach (var route in changes)
         {
@@ -67,11 +66,4 @@ static class DiskRoutes
     public static (HttpMethod Method, string Path, DiskRequest? Body) CallOf(DiskRequest request) =>
         changes.First(route => route.Request == request.GetType() && (request is not ProtectDiskRequest(false) || route.Method == Delete))
             .CallOf(request);
-
-    /// <summary>The id of a task with several steps. The same work has the same digest on every host.</summary>
-    public static string TaskOf(int host, string digest) => $"disk-{host}-{digest}";
-
-    /// <returns>The host that runs a task with several steps; null for other tasks.</returns>
-    public static int? HostOf(string? task) =>
-        task?.Split('-') is ["disk", var id, _] && int.TryParse(id, CultureInfo.InvariantCulture, out var host) ? host : null;
 }

@@ -22,8 +22,8 @@ static class CommandPorts
     });
 
     /// <summary>Imports and exports local files through a pool's nodes.</summary>
-    public static RemoteTransfer OpenRemoteTransfer(string url) => new RemoteTransfer(
-        url,
+    public static RemoteTransfer OpenRemoteTransfer(ConnectNode connect, string url) => new RemoteTransfer(
+        connect, url,
         async (source, stop) => source.Format == DiskFormat.Raw ? new RawFileDisk(source)
             : await QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
         async (raw, path, format, progress, stop) =>

@@ -3,9 +3,12 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Cli;
 
+/// <param name="IsIdle">The host has nothing to back up.</param>
+sealed record AutoBackupResult(string Host, IReadOnlyList<BackupReply> Written, IReadOnlyList<Refusal> Failures, bool IsIdle);
+
 /// <summary><c>spm volume backup --auto</c>: backs up one guest after another, and continues after a failure.</summary>
 /// <param name="keep">The number of backups to keep per disk, or null to disable pruning.</param>
-sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, bool asJson)
+sealed class AutoBackup(WorkflowContext context, string url, string directory, int? keep, int fullEvery)
 {
     readonly List<BackupReply> written = [];
     readonly List<Refusal> failures = [];
@@ -20,16 +23,19 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
 
     public BackupWriter Writer { get; init; } = new();
 
-    /// <returns>The exit code.</returns>
-    public async Task<int> RunAsync(GuestWork.Backup work, CancellationToken stop)
+    /// <summary>Receives a line for each result, as soon as it is known.</summary>
+    public Action<string> Report { get; init; } = _ => { };
+
+    public async Task<AutoBackupResult> RunAsync(GuestWork.Backup work)
     {
-        await using var node = TokenClient.OfUser(url);
+        var stop = context.Stop;
+        await using var node = context.Connect(url);
         var status = await node.StatusAsync();
         await BackupDirectory.PrepareAsync(node, directory, marks: true, IsNewDirectory);
         RemoveLeftovers();
         var checkpoint = Enumerable.Range(1, int.MaxValue).Select(count => count == 1 ? work.Checkpoint : $"{work.Checkpoint}-{count}")
             .First(name => !Path.Exists(Path.Combine(directory, name)));
-        var selection = new BackupSelection(node, status, directory, Excluded, Fail);
+        var selection = new BackupSelection(context, node, status, directory, Excluded, Fail);
         var groups = await selection.GroupsAsync(work);
         // Starts the clock for new disks, so that one whose backup never succeeds raises the alert too.
         await ReportAsync(node, groups.SelectMany(group => group), new(null, Succeeded: false));
@@ -48,12 +54,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
                 await PruneAsync(disks, reportsDamage: true, stop);
             }, stop);
         }
-        if (asJson || (groups, failures) is ([], []))
-        {
-            Output.Print(asJson, written, $"host '{status.Name}' has no guests to back up");
-        }
-        return failures is [] ? 0
-            : Failures.Report(string.Join('\n', failures.Select(failure => failure.Message).Distinct()), $"{failures[0].Code}");
+        return new(status.Name, written, failures, IsIdle: groups is [] && failures is []);
     }
 
     async Task WithLocksAsync(VolumeReply[] disks, Func<Task> act, CancellationToken stop)
@@ -79,14 +80,13 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
     {
         foreach (var same in skipped.GroupBy(one => one.Reason, one => one.Top))
         {
-            Print($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
+            Report($"skipped ({same.Key}): {string.Join(", ", same.Select(top => top.Alias ?? top.Volume))}");
             await (same.Key == SkippedDisk.Excluded ? ReportAsync(node, same, new(null, false, Excluded: true)) : Task.CompletedTask);
         }
         // Report overdue disks from here, because their own host, which exports their metric, may be down.
         foreach (var (top, _, since) in skipped.Where(one => one.OverdueSince is not null))
         {
-            await Console.Error.WriteLineAsync(PlainText.Line(
-                $"spm: warning: the last backup of '{top.Alias ?? top.Volume}' is dated {since:yyyy-MM-dd HH:mm} UTC. Check its host."));
+            context.Warn($"the last backup of '{top.Alias ?? top.Volume}' is dated {since:yyyy-MM-dd HH:mm} UTC. Check its host.");
             await ReportAsync(node, [top], new(null, Succeeded: false, since));
         }
     }
@@ -100,12 +100,13 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
         var bases = plans.Where(one => one.Value.Checkpoint is not null)
             .ToDictionary(one => one.Key, one => one.Value.Checkpoint!.Manifest.Id);
-        using var folder = new BackupFolder(directory, work with { Guest = null, Disks = [.. plans.Keys], Bases = bases }, plans, host)
+        using var folder = new BackupFolder(
+            context, directory, work with { Guest = null, Disks = [.. plans.Keys], Bases = bases }, plans, host)
             { Writer = Writer, VerifiesChains = VerifiesChains };
-        foreach (var file in await TerminalProgress.RunAsync("backup", asJson, progress => folder.FillAsync(url, null, progress, stop)))
+        foreach (var file in await context.WithBarAsync("backup", progress => folder.FillAsync(url, null, progress, stop)))
         {
             written.Add(file);
-            Print($"{file.Alias ?? file.Volume}: {(file.Since is null ? "full" : "incremental")} backup ({file.Reason}), "
+            Report($"{file.Alias ?? file.Volume}: {(file.Since is null ? "full" : "incremental")} backup ({file.Reason}), "
                 + $"{SizeText.Format(new FileInfo(file.File).Length)} in {file.File}");
             if (plans[file.Volume] is { IsDamaged: true, WhyFull: var problem })
             {
@@ -122,7 +123,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
             var (deleted, damage) = await BackupPruning.RunAsync(catalog, catalog.DiskOf(volume), keep!.Value, stop);
             if (deleted is not [])
             {
-                Print($"{disk}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
+                Report($"{disk}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
             }
             if (damage is not null && reportsDamage)
             {
@@ -146,7 +147,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
     }
 
-    static async Task ReportAsync(NodeClient node, IEnumerable<VolumeReply> disks, BackupReport report)
+    async Task ReportAsync(NodeClient node, IEnumerable<VolumeReply> disks, BackupReport report)
     {
         try
         {
@@ -157,7 +158,7 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
         }
         catch (Refusal failed)
         {
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: the backup metric was not updated: {failed.Message}"));
+            context.Warn($"the backup metric was not updated: {failed.Message}");
         }
     }
 
@@ -166,6 +167,4 @@ sealed class AutoBackup(string url, string directory, int? keep, int fullEvery, 
 
     void Fail(string what, Exception why) =>
         failures.Add(new Refusal((why as Refusal)?.Code ?? RefusalCode.Unavailable, $"{what}: {why.Message}"));
-
-    void Print(string line) => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line));
 }

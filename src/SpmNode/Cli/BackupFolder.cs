@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Backups;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.VolumeOps.Images;
 
@@ -14,7 +15,8 @@ sealed record BackupReply(
 /// consistent.
 /// </summary>
 /// <param name="plans">The backup plans, by volume UUID; null for a manual backup.</param>
-sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<string, BackupPlan>? plans = null, string? host = null)
+sealed class BackupFolder(
+    WorkflowContext context, string directory, GuestWork.Backup work, Dictionary<string, BackupPlan>? plans = null, string? host = null)
     : IDisposable
 {
     /// <summary>How long the node keeps a backup open after this command was killed.</summary>
@@ -25,7 +27,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     readonly string path = Create(Path.Combine(directory, work.Checkpoint));
-    readonly DateTimeOffset taken = DateTimeOffset.UtcNow;
+    readonly DateTimeOffset taken = context.Clock.GetUtcNow();
     readonly List<ExportTarget> targets = [];
     readonly List<(ExportTarget Target, BackupManifest Manifest, BackupReply Reply)> written = [];
     string? domain;
@@ -37,14 +39,14 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
 
     public async Task<IReadOnlyList<BackupReply>> FillAsync(string url, string? on, IProgress<double> progress, CancellationToken stop)
     {
-        await using var node = TokenClient.OfUser(url);
+        await using var node = context.Connect(url);
         domain = (await node.StatusAsync()).Domain;
         var asked = work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true };
-        await using var running = await RunningGuest.TryBeginAsync(url, asked, on);
         try
         {
-            await (running is null ? new FailoverWait([node], progress, stop).RunAsync(RestartAsync)
-                : CopyRunningAsync(node, running, progress, stop));
+            await RunningGuest.ChooseAsync(context, url, asked,
+                live: running => CopyRunningAsync(node, running, progress, stop),
+                stopped: _ => new FailoverWait([node], progress, stop) { Clock = context.Clock }.RunAsync(RestartAsync), on);
             Publish();
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -55,7 +57,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 + ", then repeat the command.");
         }
         RequireListed();
-        await GuestBackup.WriteAsync(node, path, written.ConvertAll(one => one.Manifest), isUnattended: plans is not null);
+        await GuestBackup.WriteAsync(context, node, path, written.ConvertAll(one => one.Manifest), isUnattended: plans is not null);
         return [.. written.Select(one => one.Reply)];
 
         async Task<int> RestartAsync()
@@ -114,12 +116,12 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         }
     }
 
-    async Task CopyRunningAsync(NodeClient node, RunningGuest running, IProgress<double> progress, CancellationToken stop)
+    async Task<int> CopyRunningAsync(NodeClient node, RunningGuest running, IProgress<double> progress, CancellationToken stop)
     {
-        var task = await running.FollowAsync(now => now.Guest?.Exports is not null, progress, stop);
+        var task = await running.FollowAsync(progress, stop, isEnough: now => now.Guest?.Exports is not null);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(stop);
         // Polling the task keeps it from reaching its idle timeout.
-        var following = running.FollowAsync(_ => false, null, giveUp.Token);
+        var following = running.FollowAsync(null, giveUp.Token);
         try
         {
             foreach (var export in task.Guest!.Exports!)
@@ -148,6 +150,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
             throw;
         }
         await following;
+        return written.Count;
     }
 
     async Task CopyStoppedAsync(NodeClient node, string url, IProgress<double> progress, CancellationToken stop)
@@ -160,7 +163,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
                 throw Refusal.Conflict($"only the QEMU of a watched guest tracks the changes to '{disk}'. Omit --since for a full backup.");
             }
             var download = await node.BeginDownloadAsync(volume.Volume, new RequestIds(0, Guid.NewGuid()).Next());
-            await using var content = new RemoteDisk(TokenClient.OfUser(url), download, $"disk '{volume.Alias ?? disk}'");
+            await using var content = new RemoteDisk(context.Connect(url), download, $"disk '{volume.Alias ?? disk}'");
             var chain = plans?[volume.Volume].Chain ?? [];
             var last = chain is [.., var newest] ? newest : null;
             var isUnchanged = download.Version is not null && download.Version == last?.Manifest.ContentVersion;
@@ -174,8 +177,7 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
         }
         if (plans is null)
         {
-            await Console.Error.WriteLineAsync(
-                "spm: this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
+            context.Note("this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
         }
     }
 
@@ -194,8 +196,8 @@ sealed class BackupFolder(string directory, GuestWork.Backup work, Dictionary<st
             || catalog.ChainOf(found)[0].Manifest.Base is not null)
         {
             // Only warn: the base may be stored elsewhere. It may also not exist, because a checkpoint outlives an interrupted backup.
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {directory} does not contain the backup that this increment "
-                + $"is based on, '{work.Since}' with its whole chain. It cannot be restored without that backup."));
+            context.Warn($"{directory} does not contain the backup that this increment "
+                + $"is based on, '{work.Since}' with its whole chain. It cannot be restored without that backup.");
         }
         else if ((VerifiesChains ? await catalog.VerifyAsync(found, stop) : catalog.ProblemOf(found)) is { } problem)
         {

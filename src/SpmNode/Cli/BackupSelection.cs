@@ -2,7 +2,6 @@ using System.IO.Enumeration;
 using System.Xml.Linq;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -16,7 +15,8 @@ sealed record SkippedDisk(VolumeReply Top, string Reason, DateTimeOffset? Overdu
 /// <summary>Chooses the disks of an automatic backup, and groups those of one guest, which are saved at the same instant.</summary>
 /// <param name="fail">Reports a problem that does not prevent the other backups.</param>
 sealed class BackupSelection(
-    NodeClient node, StatusReply status, string directory, IReadOnlyList<string> excluded, Action<string, Exception> fail)
+    WorkflowContext context, NodeClient node, StatusReply status, string directory, IReadOnlyList<string> excluded,
+    Action<string, Exception> fail)
 {
     /// <summary>A stopped disk is left to another host if that host backed it up within this time.</summary>
     static readonly TimeSpan OtherHostsTurn = TimeSpan.FromHours(30);
@@ -90,7 +90,7 @@ sealed class BackupSelection(
             var mayHaveGuest = guests is not [] || id is not null && defined.Exists(guest => guest.Sources.Contains(top.Image));
             var orphan = orphans.Find(one => id is not null && one.Manifest.IsOf(top));
             var last = (catalog.SeriesOf(catalog.DiskOf(top)).FirstOrDefault() ?? orphan)?.Manifest;
-            var isOverdue = DateTimeOffset.UtcNow - last?.Taken is { } age && (age > OtherHostsTurn || age < -ClockSkew);
+            var isOverdue = context.Clock.GetUtcNow() - last?.Taken is { } age && (age > OtherHostsTurn || age < -ClockSkew);
             var matching = excluded.Where(pattern => Matches(pattern, top, guests)).ToList();
             unmatched.ExceptWith(matching);
             SkippedDisk? skipped =
@@ -112,9 +112,9 @@ sealed class BackupSelection(
             }
         }
         // With several domains, a pattern may be meant for another one.
-        foreach (var pattern in DomainRoute.Current is null ? unmatched : [])
+        foreach (var pattern in context.Domains.All is [] ? unmatched : [])
         {
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: --exclude '{pattern}' matches no disk or guest."));
+            context.Warn($"--exclude '{pattern}' matches no disk or guest.");
         }
         return chosen;
     }
@@ -132,7 +132,7 @@ sealed class BackupSelection(
             // Under Pacemaker, libvirt forgets a guest when it stops.
             sources.AddRange((await node.DefinitionsAsync()).Where(guest => (guest.Host ?? status.Name) == status.Name)
                 .Select(guest => ((string?)guest.Name, string.Concat(guest.Disks))));
-            var domains = LibvirtSetup.HasHook ? await Virsh.ListPersistentAsync() : "";
+            var domains = context.HasLibvirt ? await Virsh.ListPersistentAsync() : "";
             foreach (var domain in domains.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
             {
                 var xml = XElement.Parse(await Virsh.RunAsync("dumpxml", domain, "--inactive"));

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
@@ -63,7 +64,7 @@ static class BackupVerbs
         var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint name; the date and time in UTC by default" };
         var since = new Option<string>("--since") { Description = "back up only the changes since this checkpoint" };
         var socket = new Option<string>("--socket") { Description = "socket of QEMU's NBD server, if another program has started it" };
-        var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
+        var (guest, quiesce, on) = (LiveOptions.Guest(), LiveOptions.Quiesce(), CommonOptions.On());
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
         {
             disks, guest, all, exclude, to, newDirectory, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce, socket,
@@ -108,10 +109,10 @@ static class BackupVerbs
     }
 
     static BackupWriter WriterOf(ParseResult parsed) =>
-        RunningGuest.SpeedOf(parsed, speed) is (0 or >= BackupWriter.LowestRate) and var rate
+        LiveOptions.SpeedOf(parsed, speed) is (0 or >= BackupWriter.LowestRate) and var rate
             ? new(parsed.GetValue(compress), rate) : throw Refusal.Invalid("--speed must be at least 64K. Add a unit, as in 100M.");
 
-    static Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
+    static async Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
     {
         var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
         var namesNothing = work is { Disks: [], Guest: null };
@@ -120,19 +121,37 @@ static class BackupVerbs
         {
             throw Refusal.Invalid("specify either disks, --guest or --all.");
         }
-        return kept < 1 || length < 1 ? throw Refusal.Invalid("--keep and --full-every must be at least 1.")
-            : new AutoBackup(CommonOptions.UrlOf(parsed, url), directory, kept, length, parsed.GetValue(json))
-            {
-                Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
-                IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed),
-            }.RunAsync(work, stop);
+        if (kept < 1 || length < 1)
+        {
+            throw Refusal.Invalid("--keep and --full-every must be at least 1.");
+        }
+        var asJson = parsed.GetValue(json);
+        var result = await new AutoBackup(ContextOf(parsed, stop), CommonOptions.UrlOf(parsed, url), directory, kept, length)
+        {
+            Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
+            IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed),
+            Report = line => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line)),
+        }.RunAsync(work);
+        if (asJson || result.IsIdle)
+        {
+            Output.Print(asJson, result.Written, $"host '{result.Host}' has no guests to back up");
+        }
+        if (result.Failures is [])
+        {
+            return 0;
+        }
+        var messages = result.Failures.Select(failure => failure.Message).Distinct();
+        return Failures.Report(string.Join('\n', messages), $"{result.Failures[0].Code}");
     }
+
+    static WorkflowContext ContextOf(ParseResult parsed, CancellationToken stop) =>
+        CommandContext.Create(parsed.GetValue(json), stop) with { HasLibvirt = LibvirtSetup.HasHook };
 
     static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
     {
-        await using var running = await RunningGuest.TryBeginAsync(CommonOptions.UrlOf(parsed, url), work, on)
-            ?? throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to.");
-        var task = await running.FollowAsync(now => now.Guest?.Exports is not null, null, stop);
+        var task = await RunningGuest.ChooseAsync(ContextOf(parsed, stop), CommonOptions.UrlOf(parsed, url), work,
+            live: running => running.FollowAsync(null, stop, isEnough: now => now.Guest?.Exports is not null),
+            stopped: _ => throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to."), on);
         if (parsed.GetValue(json))
         {
             Output.WriteJson(task);
@@ -146,7 +165,8 @@ static class BackupVerbs
     {
         await using var node = TokenClient.OfUser(CommonOptions.UrlOf(parsed, url));
         await BackupDirectory.PrepareAsync(node, directory, marks: false, parsed.GetValue(newDirectory));
-        using var folder = new BackupFolder(directory, work) { VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed) };
+        using var folder = new BackupFolder(ContextOf(parsed, stop), directory, work)
+            { VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed) };
         var files = await TerminalProgress.RunAsync("backup", parsed.GetValue(json), progress => folder.FillAsync(CommonOptions.UrlOf(parsed, url), on, progress, stop));
         if (parsed.GetValue(json))
         {
@@ -190,12 +210,15 @@ static class BackupVerbs
             using var content = opened;
             var (path, address) = CommonOptions.Target(parsed, lun, url);
             var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));
+            var context = ContextOf(parsed, stop).WithHostDomains();
             var target = DomainRoute.Current is { IsProvisional: true } ? null
-                : await RestoreTarget.ReadAsync(place, address, parsed.GetValue(wait));
+                : await RestoreTarget.ReadAsync(context, place, address, parsed.GetValue(wait));
             var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);
             var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
-            var volume = await new DiskRestore(newest.Manifest, source, parsed.GetValue(alias), format, parsed.GetValue(json), stop)
-                .RunAsync(target, parsed.GetValue(inPlace));
+            var volume = await new DiskRestore(context, newest.Manifest, source, parsed.GetValue(alias), format)
+            {
+                UpdatesLibvirt = DomainRoute.Current is not null,
+            }.RunAsync(target, parsed.GetValue(inPlace));
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -10,12 +11,12 @@ static class CompactVerb
     public static Command Create(bool inNode = false)
     {
         var disk = new Argument<string>("disk") { Description = "UUID, unique UUID prefix, or alias" };
-        var (url, speed, json) = (CommonOptions.Url(), RunningGuest.Speed(), CommonOptions.Json());
+        var (url, speed, json) = (CommonOptions.Url(), LiveOptions.Speed(), CommonOptions.Json());
         var command = new Command("compact", "Return the space that a guest has discarded to the pool.")
             { disk, speed, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var request = new CompactDiskRequest(RunningGuest.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
+            var request = new CompactDiskRequest(LiveOptions.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
             await using var node = CommonOptions.NodeAt(parsed, url);
             var done = await DiskOutput.RunAsync("compacting", parsed.GetValue(json), node, request, stop, inNode);
             var after = RunningGuest.ResultOf(done);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Disks;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -39,7 +40,13 @@ sealed class DiskCall(ParseResult parsed, CancellationToken stop)
     public async Task<T> ReadAsync<T>(Func<DiskCatalog, Task<T>> read)
     {
         await using var pool = Open();
-        return await read(new DiskCatalog(pool, DiskOutput.Note));
+        return await read(new DiskCatalog(CommandContext.Create(AsJson, stop), pool));
+    }
+
+    public async Task<VolumeReply> FindAsync(string disk)
+    {
+        await using var pool = Open();
+        return await DiskCatalog.FindAsync(pool, disk);
     }
 
     /// <param name="what">The label of the progress bar.</param>

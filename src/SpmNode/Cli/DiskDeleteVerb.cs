@@ -28,7 +28,7 @@ static class DiskDeleteVerb
             call.Print(deleted, $"deleted {noun} '{disk.Name}', {SizeText.Format(deleted.FreedBytes)} freed");
             var left = disk.Snapshots is [] ? [] : (await call.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume);
             SnapshotsOf(disk).IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
-                .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard")).ToList().ForEach(DiskOutput.Note);
+                .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard")).ToList().ForEach(CommandContext.Note);
         }).In(DomainScope.Of(reference));
     }
 
@@ -47,18 +47,18 @@ static class DiskDeleteVerb
         }
         var names = string.Join(", ", SnapshotsOf(disk).Select(it => $"'{it.Name}'"));
         var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}";
-        DiskOutput.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
+        CommandContext.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
         if (disk.Snapshots.FirstOrDefault(one => one.Part == VolumePart.NamedParent) is { } parent)
         {
-            DiskOutput.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
+            CommandContext.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
         }
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
-            DiskOutput.Note($"guest '{guest}' on {host} is defined with this disk, and will not start without it");
+            CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, and will not start without it");
         }
         if (disk.UncheckedHosts is not [])
         {
-            DiskOutput.Note(disk.UncheckedHosts is { } hosts ? $"the guests of {string.Join(", ", hosts)} could not be checked"
+            CommandContext.Note(disk.UncheckedHosts is { } hosts ? $"the guests of {string.Join(", ", hosts)} could not be checked"
                 : "without a node, no guests were checked");
         }
         if (!isConfirmed && !Output.Confirm())

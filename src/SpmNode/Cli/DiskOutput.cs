@@ -1,30 +1,18 @@
 using OvirtSpm.SpmNode.Disks;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary>Prints disks, and the progress of operations on them.</summary>
 static class DiskOutput
 {
-    public static void Note(string text) => Console.Error.WriteLine($"spm: {PlainText.Line(text)}");
-
-    public static string Describe(DrainedDisk disk) =>
-        $"{disk.Alias ?? disk.Volume}: {(disk.Error is null ? $"moved to {disk.To}" : $"not moved: {disk.Error}")}";
-
     public static Task<TaskReply> RunAsync(
         string what, bool asJson, IStoragePool pool, DiskRequest request, CancellationToken stop, bool inNode = true) =>
-        ShowAsync(what, asJson, progress =>
-            new DiskRunner(pool, progress, stop) is var runner && inNode ? runner.SendAsync(request) : runner.RunAsync(request));
-
-    /// <summary>Shows a progress bar, and prints notes and drained disks as they come.</summary>
-    public static Task<T> ShowAsync<T>(string what, bool asJson, Func<DiskProgress, Task<T>> act) =>
-        TerminalProgress.RunAsync(what, asJson, bar => act(new DiskProgress(bar, (before, now) =>
+        CommandContext.RunAsync(what, asJson, stop, context =>
         {
-            now.Notes.Skip(before.Notes.Count).ToList().ForEach(Note);
-            foreach (var disk in asJson ? [] : (now.Moves ?? []).Skip(before.Moves?.Count ?? 0))
-            {
-                Console.Out.WriteLine(PlainText.Line(Describe(disk)));
-            }
-        })));
+            var runner = new DiskRunner(context, pool);
+            return inNode ? runner.SendAsync(request) : runner.RunAsync(request);
+        });
 
     public static void Print(IReadOnlyList<DiskInfoReply> disks, bool asJson)
     {
@@ -44,7 +32,7 @@ static class DiskOutput
             .. disk.Snapshots.Select(one => (string[])
                 [$"  @{one.Name}", "", "", SizeText.Format(one.SizeBytes), SizeText.Format(one.UsedBytes), one.State, id(one.Volume)]),
         ]));
-        disks.SelectMany(disk => disk.Problems, (disk, text) => $"{disk.Name}: {text}").ToList().ForEach(Note);
+        disks.SelectMany(disk => disk.Problems, (disk, text) => $"{disk.Name}: {text}").ToList().ForEach(CommandContext.Note);
     }
 
     public static void Print(DiskInfoReply disk, bool asJson)

@@ -8,14 +8,17 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary>Writes a verified backup to a domain: as the lost original, as a new disk, or in place of a disk's content.</summary>
 /// <param name="alias">From <c>--alias</c>, or null.</param>
 /// <param name="format">From <c>--as</c>, or null.</param>
-sealed class DiskRestore(BackupManifest backup, ImageSource content, string? alias, string? format, bool quiet, CancellationToken stop)
+sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSource content, string? alias, string? format)
 {
     readonly RequestIds ids = new(0, Guid.NewGuid());
+
+    /// <summary>Whether this host's libvirt definitions follow a disk that returns in another of its domains.</summary>
+    public bool UpdatesLibvirt { get; init; }
 
     /// <param name="chosen">The destination domain, or null to choose among the host's domains.</param>
     public async Task<VolumeReply> RunAsync(RestoreTarget? chosen, bool inPlace)
     {
-        var others = await RestoreTarget.OthersAsync(chosen);
+        var others = await RestoreTarget.OthersAsync(context, chosen);
         var all = others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>().ToList();
         var volumes = all.SelectMany(domain => domain.Volumes).ToList();
         if (inPlace && FindDisk(chosen is null ? all : [chosen]) is var (home, disk))
@@ -39,19 +42,17 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         }
         if (chosen is null)
         {
-            var node = await Placement.ChooseAsync([.. others.Select(other => other.Domain)],
+            var node = await Placement.ChooseAsync(context, [.. others.Select(other => other.Domain)],
                 [.. others.Where(other => other.Value is { } one && one.Domain.Domain == backup.Domain).Select(other => other.Domain)]);
-            chosen = await RestoreTarget.ReadAsync(null, node.Url, wait: false);
+            chosen = await RestoreTarget.ReadAsync(context, null, node.Url, wait: false);
         }
         if (obstacle is null)
         {
             return await RecreateAsync(chosen, volumes);
         }
-        Note($"creating a new disk, because {obstacle}" + (alias is null ? "; 'spm disk rename' gives it a name" : ""));
+        context.Note($"creating a new disk, because {obstacle}" + (alias is null ? "; 'spm disk rename' gives it a name" : ""));
         return await ImportAsync(chosen, NewVolume(alias) with { Unique = alias is not null });
     }
-
-    static void Note(string text) => Console.Error.WriteLine(PlainText.Line($"spm: {text}"));
 
     CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
         new($"{Guid.NewGuid()}", null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
@@ -85,9 +86,9 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
             Volume = uuid is null || volumes.Exists(one => one.Volume == uuid) ? request.Volume : uuid,
             Image = image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
         });
-        Note("the original is gone, so the restored disk has its image UUID"
+        context.Note("the original is gone, so the restored disk has its image UUID"
             + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));
-        if (DomainRoute.Current is not null && !target.IsLocal && target.Domain.Domain != backup.Domain)
+        if (UpdatesLibvirt && !target.IsLocal && target.Domain.Domain != backup.Domain)
         {
             await RelinkAsync(target, restored);
         }
@@ -98,16 +99,16 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
     /// Updates the disk's path, which differs between domains. Only this host is updated: another host may still have the original domain
     /// attached.
     /// </summary>
-    static async Task RelinkAsync(RestoreTarget target, VolumeReply restored)
+    async Task RelinkAsync(RestoreTarget target, VolumeReply restored)
     {
         try
         {
-            await using var node = TokenClient.OfUser(target.Url!);
+            await using var node = context.Connect(target.Url!);
             await node.FollowMoveAsync(new MovedDiskRequest(restored.Volume));
         }
         catch (Refusal failed)
         {
-            Note($"warning: {failed.Message}");
+            context.Note($"warning: {failed.Message}");
         }
     }
 
@@ -132,7 +133,7 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         {
             restored = await ImportAsync(home, request);
         }
-        catch (Refusal older) when (older.Code == RefusalCode.Unsupported && older.Message.Contains("'replaces'", StringComparison.Ordinal))
+        catch (Refusal older) when (older.Code == RefusalCode.Unsupported && disk.Part is null)
         {
             throw Refusal.Unsupported("the domain's node still runs an earlier release. Restart it, and repeat the command.");
         }
@@ -142,18 +143,18 @@ sealed class DiskRestore(BackupManifest backup, ImageSource content, string? ali
         }
         if (restored.Resets == true)
         {
-            Note("warning: the next activation resets the disk to its template. To keep the restored content, run: "
+            context.Note("warning: the next activation resets the disk to its template. To keep the restored content, run: "
                 + $"spm volume set {Shell.Word(restored.Volume)} --reset off");
         }
         return restored;
     }
 
-    static void NotePrevious(string volume) =>
-        Note($"the previous content is kept until you run: spm volume delete --with-snapshots {Shell.Word(volume)}");
+    void NotePrevious(string volume) =>
+        context.Note($"the previous content is kept until you run: spm volume delete --with-snapshots {Shell.Word(volume)}");
 
     async Task<VolumeReply> ImportAsync(RestoreTarget target, CreateVolumeRequest request)
     {
-        await using var pool = target.OpenTransfer();
-        return await TerminalProgress.RunAsync("restoring", quiet, progress => pool.ImportAsync(request, content, progress, stop));
+        await using var pool = target.OpenTransfer(context.Connect);
+        return await context.WithBarAsync("restoring", progress => pool.ImportAsync(request, content, progress, context.Stop));
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using static OvirtSpm.SpmNode.Cli.DiskCall;
 
@@ -98,7 +99,7 @@ static class DiskVerbs
             var typed = parsed.GetValue(disk)!;
             var change = Sizes.ParseChange(size(parsed) ?? throw Refusal.Invalid("specify a size, as in "
                 + $"'spm disk resize {Shell.Word(typed)} +10G'."));
-            var present = change.IsIncrement ? (await call.ReadAsync(disks => disks.FindAsync(typed))).VirtualSizeBytes : 0;
+            var present = change.IsIncrement ? (await call.FindAsync(typed)).VirtualSizeBytes : 0;
             await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present)) { Disk = typed },
                 top => $"disk '{typed}' has {SizeText.Format(top.VirtualSizeBytes)}");
         }).In(DomainScope.Of(disk));
@@ -106,7 +107,7 @@ static class DiskVerbs
 
     static Command Rename() => Define(new("rename", "Rename a disk and its snapshots.") { disk, name }, async (parsed, call) =>
     {
-        var top = await call.ReadAsync(disks => disks.FindAsync(parsed.GetValue(disk)!));
+        var top = await call.FindAsync(parsed.GetValue(disk)!);
         var wanted = await call.ReadAsync(disks => disks.CheckNameAsync(parsed.GetValue(name), top.Volume));
         var renamed = await call.AskAsync(new VolumeChange.Rename(wanted, Unique: true) { Volume = top.Volume });
         call.Print(renamed, $"renamed the disk to '{wanted}'");
@@ -114,7 +115,7 @@ static class DiskVerbs
 
     static Command Snapshot()
     {
-        var quiesce = RunningGuest.Quiesce();
+        var quiesce = LiveOptions.Quiesce();
         var command = new Command("snapshot", "Take a snapshot of a disk. 'spm snapshot' lists and deletes them.") { disk, quiesce };
         var called = AddEither(command, "name", "snapshot name; the date and time in UTC by default");
         return Define(command, (parsed, call) =>
@@ -124,11 +125,11 @@ static class DiskVerbs
     static Command Move()
     {
         var to = new Option<string>("--to-domain", "--to") { Description = "as shown by 'spm domain list'", Required = true };
-        var (speed, url, json) = (RunningGuest.Speed(), CommonOptions.Url(), CommonOptions.Json());
+        var (speed, url, json) = (LiveOptions.Speed(), CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("move", "Move a disk with its snapshots to another domain.") { disk, to, speed, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var request = new MoveDiskRequest(parsed.GetValue(to)!, RunningGuest.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
+            var request = new MoveDiskRequest(parsed.GetValue(to)!, LiveOptions.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
             await using var node = CommonOptions.NodeAt(parsed, url);
             var moved = RunningGuest.ResultOf(await DiskOutput.RunAsync("moving", parsed.GetValue(json), node, request, stop));
             Output.Print(parsed.GetValue(json), moved, PlainText.Line($"moved disk '{request.Disk}' to {request.To}"));

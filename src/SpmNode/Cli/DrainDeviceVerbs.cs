@@ -20,7 +20,7 @@ static class DrainDeviceVerbs
         {
             await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
             var (name, asJson) = (NameOf(parsed.GetValue(device)!), parsed.GetValue(json));
-            var reply = parsed.GetValue(cancel) ? await new DeviceDrain(node, name, stop).CancelAsync(DiskOutput.Note)
+            var reply = parsed.GetValue(cancel) ? await new DeviceDrain(CommandContext.Create(asJson, stop), node, name).CancelAsync()
                 : (await DiskOutput.RunAsync("draining", asJson, node, new DrainLunRequest(name), stop)).Details!.Lun!;
             Output.Print(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));

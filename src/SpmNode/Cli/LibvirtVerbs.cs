@@ -26,7 +26,7 @@ static class LibvirtVerbs
         command.SetAction(async parsed =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url);
-            var suffix = DomainRoute.Current?.Chosen is { Name: not HostDomains.First and var name } ? $"-{name}" : "";
+            var suffix = DomainRoute.Current?.Chosen is { Name: not DomainSet.First and var name } ? $"-{name}" : "";
             await LibvirtSetup.RunAsync(DomainDisks.LibvirtPool + suffix, (await node.PublishPathsAsync()).Directory, Console.Out);
         });
         return command.In(DomainScope.EachShared);
@@ -118,10 +118,10 @@ static class LibvirtVerbs
         new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);
 
     static HostDomain OwnerOf(DomainLayer layer, HostDomains host) => host.All.FirstOrDefault(domain =>
-        domain.Name != HostDomains.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)
+        domain.Name != DomainSet.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)
             || domain.Options.Uuid is { } uuid
             && layer.Path.Replace("--", "-", StringComparison.Ordinal).Contains(uuid, StringComparison.Ordinal)))
-        ?? host.Find(HostDomains.First) ?? host.Home;
+        ?? host.Find(DomainSet.First) ?? host.Home;
 
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
     /// <returns>The node's address, and its reply unless it was not needed.</returns>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -62,8 +63,9 @@ static class MigrationVerbs
             await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
             var guest = await node.WatchGuestAsync(new WatchGuestRequest(parsed.GetValue(qmp)!, parsed.GetValue(name)));
             var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
-            var running = new RunningGuest(node, await BeginAsync(node, work, stop));
-            var done = await TerminalProgress.RunAsync("migrating", parsed.GetValue(json), progress => running.FollowAsync(_ => false, progress, stop));
+            var begun = await BeginAsync(node, work, stop);
+            var done = await CommandContext.RunAsync("migrating", parsed.GetValue(json), stop, context =>
+                new RunningGuest(context, node, begun).FollowAsync());
             Output.Print(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
         });
         return command.In(DomainScope.NamedForGuest);

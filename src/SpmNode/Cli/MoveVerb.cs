@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -22,7 +23,7 @@ static class MoveVerb
         Description = "the destination domain: its name or, without nodes, its path",
     };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
-    static readonly Option<string> speed = RunningGuest.Speed();
+    static readonly Option<string> speed = LiveOptions.Speed();
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly Option<bool> json = CommonOptions.Json();
 
@@ -40,11 +41,18 @@ static class MoveVerb
                 (null, null, { } here, { } there) => (here, there),
                 _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
             };
-            var moved = await (ends.Url is not null
-                ? DiskOutput.ShowAsync("moving", asJson, progress =>
-                    new DomainPair(from, to, progress, stop).MoveAsync(volume, RunningGuest.SpeedOf(parsed, speed)))
-                : TerminalProgress.RunAsync("moving", asJson, progress => StorageKinds.Shared(from, parsed.GetValue(sectorSize)).MoveAsync(
-                    StorageKinds.Shared(to, parsed.GetValue(sectorSize)), volume, parsed.GetValue(wait), progress, stop)));
+            var moved = await CommandContext.RunAsync("moving", asJson, stop, context =>
+            {
+                if (ends.Url is null)
+                {
+                    var source = StorageKinds.Shared(from, parsed.GetValue(sectorSize));
+                    var target = StorageKinds.Shared(to, parsed.GetValue(sectorSize));
+                    return source.MoveAsync(target, volume, parsed.GetValue(wait), context.Progress, stop);
+                }
+                // A command that is not routed moves the volume between two pools.
+                var pair = new DomainPair(context, from, to) { UpdatesLibvirt = DomainRoute.Current is not null };
+                return pair.MoveAsync(volume, LiveOptions.SpeedOf(parsed, speed));
+            });
             (from, to) = (DomainRoute.Current?.NameAt(from) ?? from, DomainRoute.Current?.NameAt(to) ?? to);
             Output.Print(asJson, moved, $"moved {moved.Volume}, {SizeText.Format(moved.AllocatedBytes)}, from {from} to {to}");
         });

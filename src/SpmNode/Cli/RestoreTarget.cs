@@ -15,22 +15,22 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
 
     public bool IsLocal => LocalDomain.Is(Domain.Kind);
 
-    public static async Task<RestoreTarget> ReadAsync(DomainPlace? place, string? url, bool wait)
+    public static async Task<RestoreTarget> ReadAsync(WorkflowContext context, DomainPlace? place, string? url, bool wait)
     {
-        await using var pool = place?.OpenReader() ?? TokenClient.OfUser(url!);
+        await using var pool = place?.OpenReader() ?? context.Connect(url!);
         return new(place, url, wait, await pool.AskAsync(new GetDomainRequest()),
             [.. (await pool.AskAsync(new ListVolumesRequest())).Where(volume => volume.State != "initializing")]);
     }
 
     /// <summary>The host's attached domains, except for the one that the user has chosen.</summary>
-    public static Task<Answer<DomainNode, RestoreTarget>[]> OthersAsync(RestoreTarget? chosen)
+    public static Task<Answer<DomainNode, RestoreTarget>[]> OthersAsync(WorkflowContext context, RestoreTarget? chosen)
     {
-        var attached = DomainRoute.Current?.All ?? DomainRoute.Of(HostDomains.Read()).All;
         bool IsChosen(DomainNode domain) => chosen is not null && (domain.Url == chosen.Url
             || domain.Local?.Options is { } options && (options.Uuid == chosen.Domain.Domain || options.Lun == chosen.Domain.Lun));
-        return DomainQuery.AskAsync(attached.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(null, domain.Url, wait: false),
+        return DomainQuery.AskAsync(
+            context.Domains.All.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(context, null, domain.Url, wait: false),
             DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout);
     }
 
-    public IFileTransfer OpenTransfer() => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(Url!);
+    public IFileTransfer OpenTransfer(ConnectNode connect) => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(connect, Url!);
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Live;
 
@@ -54,10 +55,15 @@ static class SnapshotVerbs
     public static async Task TakeAsync(DiskCall call, string[] disks, string? name, string quiesce, string? guest = null, string? on = null)
     {
         name = SnapshotList.Checked(name ?? DefaultName(), "snapshot");
+        if (guest is null && disks is [])
+        {
+            throw Refusal.Invalid("specify the disks, or --guest.");
+        }
         var work = new GuestWork.Snapshot(name, quiesce) { Disks = disks, Guest = guest };
-        var done = guest is not null ? (await RunningGuest.TryRunAsync(call.Target.Url, work, call.AsJson, call.Stop, on))!
-            : disks is [] ? throw Refusal.Invalid("specify the disks, or --guest.")
-            : await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] });
+        var done = guest is null
+            ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] })
+            : await CommandContext.RunAsync("snapshot", call.AsJson, call.Stop, context =>
+                RunningGuest.OnGuestAsync(context, call.Target.Url, work, running => running.FollowAsync(), on));
         call.Print(new SnapshotTakenReply(name, done.Result, done.Guest), $"took snapshot '{name}'"
             + (done.Guest is { PauseMilliseconds: { } pause } report
                 ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were {(report.Frozen == true ? "" : "not ")}frozen"
@@ -72,7 +78,7 @@ static class SnapshotVerbs
             Arity = ArgumentArity.ZeroOrMore,
         };
         var name = new Option<string>("--name") { Description = "snapshot name; the date and time in UTC by default" };
-        var (guest, quiesce, on) = (RunningGuest.Guest(), RunningGuest.Quiesce(), CommonOptions.On());
+        var (guest, quiesce, on) = (LiveOptions.Guest(), LiveOptions.Quiesce(), CommonOptions.On());
         (string Disk, string? Snapshot) Pair(ParseResult it) => (it.GetValue(name) ?? it.GetValue(guest), it.GetValue(disks)) switch
         {
             (null, [var first, var second]) => (first, second),
@@ -144,13 +150,13 @@ static class SnapshotVerbs
 
     static Command Delete()
     {
-        var (pull, speed) = (MergeVerbs.Pull(), RunningGuest.Speed());
+        var (pull, speed) = (MergeVerbs.Pull(), LiveOptions.Speed());
         var command = new Command("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.")
             { disk, snapshot, pull, speed };
         return DiskCall.Define(command, async (parsed, call) =>
         {
             var (volume, name) = Named(parsed);
-            var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), RunningGuest.SpeedOf(parsed, speed)) { Disk = volume };
+            var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed)) { Disk = volume };
             await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
         }).In(ScopeOf);
     }

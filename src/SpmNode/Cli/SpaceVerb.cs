@@ -66,7 +66,7 @@ static class SpaceVerb
                 return;
             }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
-            var space = await ChangeAsync(pool, request);
+            var space = await SpaceChange.RunAsync(pool, request);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(space);
@@ -90,30 +90,6 @@ static class SpaceVerb
     static string OnlyOffline(string? domain, SpaceRequest policies) =>
         policies != new SpaceRequest() ? throw Refusal.Invalid("nothing was changed: set timeouts and policies in separate commands.")
         : domain ?? throw Refusal.Invalid("timeouts can be changed only while no node runs. Stop all nodes, and use --domain.");
-
-    /// <summary>
-    /// Changes the pool's rules, and detects an SPM of an earlier release. Such an SPM ignores rules that it does not know, and refuses a
-    /// request that contains only those as empty.
-    /// </summary>
-    internal static async Task<SpaceReply> ChangeAsync(IStoragePool pool, SpaceRequest request)
-    {
-        try
-        {
-            var space = await pool.AskAsync(request);
-            if ((space.Subclusters is not null || request.Subclusters is null)
-                && (space.State is not null || request is { Takeover: not "quick", State: null, Discard: null, MaxDiskBytes: null }))
-            {
-                return space;
-            }
-        }
-        catch (Refusal empty) when (request != new SpaceRequest()
-            && (empty.Message.StartsWith("nothing to change", StringComparison.Ordinal)
-                || empty.Message.StartsWith("no change was specified", StringComparison.Ordinal)))
-        {
-            // Fall through to the error about the SPM's release.
-        }
-        throw await EarlierSpm.RefusalAsync(pool, request.Takeover is null ? "does not have this rule" : "has no quick takeover");
-    }
 
     public static SpaceRequest Read(string? overcommit, string? reserve, string? warn)
     {

@@ -54,9 +54,6 @@ public static class SpmCommand
         ["status"] = "Everyday commands", ["init"] = "Administration commands", ["doctor"] = "Diagnostic commands",
     };
 
-    /// <summary>The terminal has closed. Unlike an interrupt, this does not cancel a task that a node completes by itself.</summary>
-    internal static bool HasHungUp { get; private set; }
-
     /// <param name="first">
     /// The first argument. If it names a group, only that group is built: JIT-compiling all of them would dominate a short command's run
     /// time.
@@ -110,7 +107,7 @@ public static class SpmCommand
     /// </remarks>
     static void ShutDownOnHangup(PosixSignalContext signal)
     {
-        signal.Cancel = HasHungUp = true;
+        signal.Cancel = CommandContext.HasHungUp = true;
         Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "
             + "it running, start it as a service or with nohup.");
         ProcessIdentity.Own.Signal(Native.SIGTERM);

@@ -7,8 +7,6 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm task …</c>: long-running tasks of the SPM, and the nodes' tasks on running guests.</summary>
 static class TaskVerbs
 {
-    static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
-
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> task = new("task") { Description = "task id, as shown by 'spm task list'" };
@@ -18,24 +16,9 @@ static class TaskVerbs
         Verb("list", "List running and recently finished tasks.", [], async (node, parsed, _) => Print(parsed, await ListAsync(node))),
         Verb("show", "Show one task.", [task], async (node, parsed, _) =>
             Print(parsed, await node.TaskAsync(parsed.GetValue(task)!))),
-        Verb("wait", "Wait for a task to finish. Exit code 1 if it failed or was cancelled.", [task], async (node, parsed, stop) =>
-        {
-            var id = parsed.GetValue(task)!;
-            return Print(parsed, await TerminalProgress.RunAsync("waiting", parsed.GetValue(json), async progress =>
-            {
-                TaskReply now;
-                while (!(now = await node.TaskAsync(id, PollInterval)).HasEnded)
-                {
-                    stop.ThrowIfCancellationRequested();
-                    progress.Report(now.Progress);
-                }
-                return now;
-            }));
-        }),
+        Verb("wait", "Wait for a task to finish. Exit code 1 if it failed or was cancelled.", [task], WaitAsync),
         Verb("finish", "Complete a backup that was read over NBD, and keep its checkpoint. "
-            + "Exit code 1 if the data read is not a valid backup.",
-            [task], async (node, parsed, stop) =>
-            Print(parsed, await new RunningGuest(node, await node.FinishBackupAsync(parsed.GetValue(task)!)).FollowAsync(_ => false, null, stop))),
+            + "Exit code 1 if the data read is not a valid backup.", [task], FinishAsync),
         Verb("cancel", "Cancel a task and roll back its changes.", [task], async (node, parsed, _) =>
         {
             Print(parsed, await node.CancelTaskAsync(parsed.GetValue(task)!));
@@ -43,12 +26,28 @@ static class TaskVerbs
         }),
     };
 
+    /// <remarks>An interrupt ends only the wait, not the task.</remarks>
+    static async Task<int> WaitAsync(NodeClient node, ParseResult parsed, CancellationToken stop)
+    {
+        var watch = await TaskWatch.FindAsync(node, parsed.GetValue(task)!, TimeProvider.System).WaitAsync(stop);
+        var ended = await TerminalProgress.RunAsync("waiting", parsed.GetValue(json), progress =>
+            watch.PollAsync(progress, CancellationToken.None).WaitAsync(stop));
+        return Print(parsed, ended);
+    }
+
+    static async Task<int> FinishAsync(NodeClient node, ParseResult parsed, CancellationToken stop)
+    {
+        var finishing = await node.FinishBackupAsync(parsed.GetValue(task)!);
+        return Print(parsed, await new RunningGuest(CommandContext.Create(stop: stop), node, finishing).FollowAsync());
+    }
+
     /// <summary>Lists the SPM's tasks and those of every host that responds.</summary>
     static async Task<IReadOnlyList<TaskReply>> ListAsync(NodeClient node)
     {
         var leading = await node.TasksAsync();
         var others = await Task.WhenAll(
-            PoolHosts.TasksAsync(node, host => host.GuestTasksAsync()), PoolHosts.TasksAsync(node, host => host.DiskTasksAsync()));
+            PoolHosts.TasksAsync(TokenClient.OfUser, node, host => host.GuestTasksAsync()),
+            PoolHosts.TasksAsync(TokenClient.OfUser, node, host => host.DiskTasksAsync()));
         return [.. leading, .. others.SelectMany(some => some)];
     }
 
@@ -61,7 +60,7 @@ static class TaskVerbs
         }
         command.SetAction(async (parsed, stop) =>
         {
-            await using var node = await RunningGuest.AtAsync(CommonOptions.NodeAt(parsed, url), arguments is [] ? null : parsed.GetValue(task));
+            await using var node = await CommonOptions.NodeAt(parsed, url).AtTaskAsync(arguments is [] ? null : parsed.GetValue(task));
             return await act(node, parsed, stop);
         });
         return command.In(parsed => arguments is [] ? DomainScope.All : new DomainScope.OfTask(parsed.GetValue(task)!));
@@ -93,7 +92,7 @@ static class TaskVerbs
                 .. one.Error is null ? Array.Empty<string[]>() : [["error", one.Error]],
                 .. new[] { ("guest", one.Guest?.Name), ("waiting", one.Guest?.Waits ?? one.Details?.Waits), ("remark", one.Guest?.Remark) }
                     .Where(row => !string.IsNullOrEmpty(row.Item2)).Select(row => new[] { row.Item1, row.Item2! }),
-                .. (one.Details?.Moves ?? []).Select(move => new[] { "disk", DiskOutput.Describe(move) }),
+                .. (one.Details?.Moves ?? []).Select(move => new[] { "disk", CommandContext.Describe(move) }),
                 .. (one.Details?.Notes ?? []).Select(note => new[] { "remark", note }),
             ]);
         }

@@ -52,7 +52,8 @@ static class TemplateVerbs
     {
         if (DomainRoute.Current is { Origin: { } here, Chosen: { } there })
         {
-            await DiskOutput.ShowAsync("copying", asJson, bar => new DomainPair(here.Url, there.Url, bar, stop).ReplicateAsync(template));
+            await CommandContext.RunAsync("copying", asJson, stop, context =>
+                new DomainPair(context, here.Url, there.Url).ReplicateAsync(template));
         }
         else if (await pool.AskAsync(new GetVolumeRequest(template)) is { From.Fetched: false } known)
         {
@@ -82,18 +83,19 @@ static class TemplateVerbs
         var size = new Option<string>("--size") { Description = "for an image that is imported: a virtual size larger than its own" };
         var command = new Command("add", "Add a template. A download, a compressed image or an OVA is imported now; "
             + "on local storage, other sources are copied when they are first needed.")
-            { uri, format, StagedImage.ChecksumOption, StagedImage.DiskOption, size, alias, uuid, devices, lun, url, json };
+            { uri, format, ImportOptions.Checksum, ImportOptions.Disk, size, alias, uuid, devices, lun, url, json };
         command.SetAction(async (parsed, stop) =>
         {
             var (typed, bytes) = (parsed.GetValue(uri)!, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0);
             var asked = new AddTemplateRequest(
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
                 parsed.GetValue(devices));
-            using var image = new StagedImage(parsed, typed, asked.Format, bytes, parsed.GetValue(json));
+            var context = CommandContext.Create(parsed.GetValue(json), stop);
+            using var image = ImportOptions.Stage(context, parsed, typed, asked.Format, bytes);
             await RefuseNameOfDiskAsync(parsed, asked);
             // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
-                && parsed.GetValue(StagedImage.ChecksumOption) is null;
+                && parsed.GetValue(ImportOptions.Checksum) is null;
             if (bytes == 0 && (hasHandler || !image.IsNeeded))
             {
                 await RegisterAsync(parsed, asked, stop);
@@ -101,7 +103,8 @@ static class TemplateVerbs
             }
             var (place, node) = CommonOptions.Target(parsed, lun, url);
             var created = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
-                : await new TemplateImport(place, node, parsed.GetValue(json)).RunAsync(image, asked, bytes, stop);
+                : await new TemplateImport(context, place is null ? null : StorageKinds.Find(place), node)
+                    .RunAsync(image, asked, bytes, stop);
             VolumeOutput.PrintOne(created, parsed.GetValue(json));
             // Warn only in shared domains, which alone have cow volumes. On local storage, an alias refers to the newest template.
             if (created.Format == "cow")
@@ -131,7 +134,7 @@ static class TemplateVerbs
         }
         var (place, node) = CommonOptions.Target(parsed, lun, url);
         await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
-        var elsewhere = (await DiskCatalog.OtherDomainsAsync(node)).SelectMany(other => other.Volumes);
+        var elsewhere = (await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), node)).SelectMany(other => other.Volumes);
         var volumes = elsewhere.Concat(await pool.AskAsync(new ListVolumesRequest()));
         DiskCatalog.RefuseTakenName(name, asked.Template, volumes.Where(volume => volume.Role != "template"));
     }

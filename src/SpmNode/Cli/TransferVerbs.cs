@@ -38,7 +38,7 @@ static class TransferVerbs
             Description = "the volume's UUID; repeating the command with the same UUID creates only one volume",
         };
         var command = new Command("import", "Create a volume from a disk image on this host or on the web.")
-            { file, format, ChecksumOption, DiskOption, become, size, alias, uuid, lun, url, sectorSize, wait, json };
+            { file, format, ImportOptions.Checksum, ImportOptions.Disk, become, size, alias, uuid, lun, url, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
             var path = parsed.GetValue(file)!;
@@ -50,11 +50,12 @@ static class TransferVerbs
             if (request.Alias is { } name && Synonyms.OriginalOf(parsed.CommandResult.Command) is not null)
             {
                 request = request with { Unique = true };
-                await DiskCatalog.RefuseNameOnHostAsync(name, request.Volume, node);
+                await DiskCatalog.RefuseNameOnHostAsync(CommandContext.Create(), name, request.Volume, node);
             }
-            using var image = new StagedImage(parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes, parsed.GetValue(json));
+            var context = CommandContext.Create(parsed.GetValue(json), stop);
+            using var image = ImportOptions.Stage(context, parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes);
             var place = domain is null ? null : StorageKinds.Find(domain, parsed.GetValue(sectorSize));
-            var volume = await new ImageImport(place, node, parsed.GetValue(wait), parsed.GetValue(json)).RunAsync(image, request, stop);
+            var volume = await new ImageImport(context, place, node, parsed.GetValue(wait)).RunAsync(image, request, stop);
             VolumeOutput.PrintOne(volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
@@ -156,7 +157,7 @@ static class TransferVerbs
     static async Task<MeasureReply> FileAsync(string path, DiskFormat format, CancellationToken stop)
     {
         using var source = await ImageSource.OpenAsync(path, format, ImageFile.Open(path));
-        WarnOf(source);
+        WarnOf(CommandContext.Create(), source);
         return await CommandPorts.MeasureAsync(source, stop);
     }
 
@@ -165,7 +166,7 @@ static class TransferVerbs
         var (path, address) = CommonOptions.Target(parsed, lun, url);
         return path is not null
             ? StorageKinds.Find(path, parsed.GetValue(sectorSize)).OpenTransfer(parsed.GetValue(wait))
-            : CommandPorts.OpenRemoteTransfer(address!);
+            : CommandPorts.OpenRemoteTransfer(TokenClient.OfUser, address!);
     }
 
     static Option<string> Format(string what, bool required, params string[] more)

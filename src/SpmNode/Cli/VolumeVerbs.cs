@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -131,8 +132,10 @@ static class VolumeVerbs
             [reference, newSize], writes: true, parsed => Sizes.ParseChange(parsed.GetValue(newSize)!), async (pool, parsed, size, stop) =>
         {
             var (volume, bytes) = await ResolveSizeAsync(pool, parsed, size, now => now.VirtualSizeBytes);
-            var changed = await RunningGuest.TryChangeAsync((pool as NodeClient)?.Address, new GuestWork.Resize(bytes, parsed.GetValue(generation)) { Disks = [volume] }, parsed.GetValue(json), stop)
-                ?? await pool.AskAsync(new VolumeChange.Resize(bytes) { Volume = volume, ExpectedGeneration = parsed.GetValue(generation) });
+            var expected = parsed.GetValue(generation);
+            var changed = RunningGuest.ResultOf(await CommandContext.RunAsync("resize", parsed.GetValue(json), stop, context =>
+                new DiskRunner(context, pool).ChangeAsync(volume, null, new GuestWork.Resize(bytes, expected),
+                    () => new VolumeChange.Resize(bytes) { ExpectedGeneration = expected })));
             Print(parsed, changed, $"the virtual size of {DisplayName(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
         }, generation).In(DomainScope.Of(reference));
 
@@ -265,7 +268,7 @@ static class VolumeVerbs
             }
             var across = asked.Source is null ? null : DomainRoute.Current;
             var created = await WithRetryHint(asked.Request!, () => across is { Origin: { } here, Chosen: { } there }
-                ? DiskOutput.ShowAsync("copying", asJson, progress => new DomainPair(here.Url, there.Url, progress, stop).CopyAsync(asked))
+                ? CommandContext.RunAsync("copying", asJson, stop, context => new DomainPair(context, here.Url, there.Url).CopyAsync(asked))
                 : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
                     asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
             if (asked.Flat && created.Flat != true)

@@ -132,7 +132,9 @@ static class NodeHost
             NodeLog.OpenAudit(), peers?.Others)
         {
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
-            Disks = new DiskService(domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State))),
+            Disks = new DiskService(
+                domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)),
+                () => DomainRoute.Of(HostDomains.Read())),
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {

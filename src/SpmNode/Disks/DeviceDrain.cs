@@ -1,28 +1,30 @@
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Drives a drain: the SPM moves what is read-only, and a temporary snapshot makes a running guest's disk read-only.</summary>
 /// <remarks>All state is in the domain, so repeating an interrupted command completes it.</remarks>
-sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
+sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device)
 {
     public const string Kind = "drain-device";
 
     static readonly TemporarySnapshot Snapshot = new(SnapshotLabel.Drain);
 
+    readonly DiskRunner quiet = new(context with { Progress = new() }, node);
+
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
 
     /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>
-    public async Task RunAsync(DiskProgress progress)
+    public async Task RunAsync()
     {
         for (var moved = 0L; ;)
         {
-            stop.ThrowIfCancellationRequested();
-            var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device), stop);
+            context.Stop.ThrowIfCancellationRequested();
+            var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device), context.Stop);
             moved += reply.MovedBytes;
-            progress.Report((double)moved / Math.Max(1, moved + reply.LeftBytes));
+            context.Progress.Report((double)moved / Math.Max(1, moved + reply.LeftBytes));
             if (reply.MovedBytes > 0)
             {
                 continue;
@@ -35,7 +37,7 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
             }
             if (reply.LeftBytes == 0)
             {
-                progress.Change(details => details with { Lun = reply with { MovedBytes = moved } });
+                context.Progress.Change(details => details with { Lun = reply with { MovedBytes = moved } });
                 return;
             }
             throw Refusal.Conflict(
@@ -44,16 +46,16 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
         }
     }
 
-    public async Task<DrainDeviceReply> CancelAsync(Action<string> note)
+    public async Task<DrainDeviceReply> CancelAsync()
     {
         // The next batch of a running drain would close the LUN again. Its task may name the LUN differently, so stop them all.
-        var tasks = await PoolHosts.TasksAsync(node, host => host.DiskTasksAsync());
+        var tasks = await PoolHosts.TasksAsync(context.Connect, node, host => host.DiskTasksAsync());
         foreach (var running in tasks.Where(task => task is { Kind: Kind, HasEnded: false }))
         {
             await node.EndTaskAsync(running.Task);
-            note($"stopped the task that was draining {running.Volume}");
+            context.Note($"stopped the task that was draining {running.Volume}");
         }
-        var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), stop);
+        var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), context.Stop);
         await MergeSnapshotsAsync();
         return reply;
     }
@@ -63,11 +65,9 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
     {
         try
         {
-            var before = await new DiskCatalog(node).SummaryAsync(disk);
-            if (!await TryRunAsync(new GuestWork.Snapshot(Snapshot.FreeNameIn(before), "off") { Disks = [disk] }))
-            {
-                return "No watched guest runs on it: deactivate it.";
-            }
+            var before = await DiskCatalog.SummaryAsync(node, disk);
+            await quiet.ChangeAsync(disk, null, new GuestWork.Snapshot(Snapshot.FreeNameIn(before), "off"),
+                stopped: () => throw Refusal.Conflict("No watched guest runs on it: deactivate it."));
             await TemporarySnapshot.LabelAsync(node, before.Top);
             return null;
         }
@@ -80,21 +80,13 @@ sealed class DeviceDrain(NodeClient node, string device, CancellationToken stop)
     /// <summary>Merges the temporary snapshots downwards, which restores each disk's original UUID and format.</summary>
     async Task MergeSnapshotsAsync()
     {
-        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, stop)).Where(disk => VolumePart.IsTop(disk.Top));
-        foreach (var disk in disks)
+        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, context.Stop));
+        foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
         {
-            if (disk.Snapshots.Where(Snapshot.Is).Select(DiskSummary.SnapshotName).FirstOrDefault() is { } name
-                && !await TryRunAsync(new GuestWork.Merge(name) { Disks = [disk.Top.Volume] }))
+            if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
             {
-                await node.AskAsync(new VolumeChange.DeleteSnapshot(name) { Volume = disk.Top.Volume }, null, stop);
+                await quiet.RunAsync(new DeleteSnapshotRequest(DiskSummary.SnapshotName(left)) { Disk = disk.Top.Volume });
             }
         }
-    }
-
-    async Task<bool> TryRunAsync(GuestWork work)
-    {
-        await using var running = await RunningGuest.TryBeginAsync(node.Address, work);
-        await (running?.FollowAsync(_ => false, null, stop) ?? Task.CompletedTask);
-        return running is not null;
     }
 }

@@ -4,25 +4,29 @@ using OvirtSpm.VolumeOps;
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Finds and describes the disks of a domain.</summary>
-/// <param name="warn">Receives the reason why a host's guests are unknown.</param>
-sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
+sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
 {
     /// <returns>The top volume of a disk or template.</returns>
-    public async Task<VolumeReply> FindAsync(string disk)
+    public static async Task<VolumeReply> FindAsync(IStoragePool pool, string disk)
     {
         VolumeReply top;
         try
         {
             top = await pool.AskAsync(new GetVolumeRequest(disk));
         }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound && unknown.Message.Contains("'spm volume list'"))
+        catch (Refusal unknown) when (unknown.Reason == GetVolumeRequest.NoMatch)
         {
             throw Refusal.NotFound($"no disk has the name or UUID '{disk}'. 'spm disk list' shows all disks.");
         }
-        return top.Role == "internal"
-            ? throw Refusal.Conflict($"'{top.Alias ?? disk}' is a snapshot, not a disk. 'spm snapshot' has the commands for it.")
-            : DiskSummary.Of([top]) is [] ? throw Refusal.Conflict($"volume '{top.Alias ?? disk}' is not a disk. See 'spm disk list'.")
-            : top;
+        if (top.Role == "internal")
+        {
+            throw Refusal.Conflict($"'{top.Alias ?? disk}' is a snapshot, not a disk. 'spm snapshot' has the commands for it.");
+        }
+        if (DiskSummary.Of([top]) is [])
+        {
+            throw Refusal.Conflict($"volume '{top.Alias ?? disk}' is not a disk. See 'spm disk list'.");
+        }
+        return top;
     }
 
     /// <param name="volume">The volume that is to get the name.</param>
@@ -34,15 +38,15 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
             throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.");
         }
         RefuseTakenName(name, volume, await pool.AskAsync(new ListVolumesRequest()));
-        await RefuseNameOnHostAsync(name, volume, (pool as NodeClient)?.Address);
+        await RefuseNameOnHostAsync(context, name, volume, (pool as NodeClient)?.Address);
         return name;
     }
 
     /// <summary>A name addresses a disk in all domains of a host, so it must be free in the others, too.</summary>
     /// <inheritdoc cref="OtherDomainsAsync"/>
-    public static async Task RefuseNameOnHostAsync(string name, string volume, string? url)
+    public static async Task RefuseNameOnHostAsync(WorkflowContext context, string name, string volume, string? url)
     {
-        foreach (var (domain, volumes) in await OtherDomainsAsync(url))
+        foreach (var (domain, volumes) in await OtherDomainsAsync(context, url))
         {
             RefuseTakenName(name, volume, volumes, $" in domain '{domain}'");
         }
@@ -50,13 +54,15 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
 
     /// <summary>Lists the volumes of the host's other domains. A domain that does not answer the caller is skipped.</summary>
     /// <param name="url">The address of the disk's own domain; null without a node.</param>
-    public static async Task<IEnumerable<(string Domain, IReadOnlyList<VolumeReply> Volumes)>> OtherDomainsAsync(string? url)
+    public static async Task<IEnumerable<(string Domain, IReadOnlyList<VolumeReply> Volumes)>> OtherDomainsAsync(
+        WorkflowContext context, string? url)
     {
-        if (url is null || DomainRoute.Current is not { } route || route.NameAt(url) is null)
+        if (url is null || context.Domains.NameAt(url) is null)
         {
             return [];
         }
-        var answers = await DomainQuery.AskAsync(route.All.Where(one => one.Url != url), node => node.AskAsync(new ListVolumesRequest()));
+        var others = context.Domains.All.Where(one => one.Url != url);
+        var answers = await DomainQuery.AskAsync(context.Connect, others, node => node.AskAsync(new ListVolumesRequest()));
         return answers.Select(answer => (answer.Domain.Name, answer.Value ?? []));
     }
 
@@ -70,9 +76,9 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
         }
     }
 
-    public async Task<DiskSummary> SummaryAsync(string disk)
+    public static async Task<DiskSummary> SummaryAsync(IStoragePool pool, string disk)
     {
-        var top = await FindAsync(disk);
+        var top = await FindAsync(pool, disk);
         return DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Top.Volume == top.Volume)
             ?? throw Refusal.Conflict($"disk '{disk}' has just been changed. Try again.");
     }
@@ -82,30 +88,51 @@ sealed class DiskCatalog(IStoragePool pool, Action<string>? warn = null)
 
     public async Task<DiskInfoReply> GetAsync(string disk)
     {
-        var found = (await DescribeAsync([await SummaryAsync(disk)]))[0];
+        var found = (await DescribeAsync([await SummaryAsync(pool, disk)]))[0];
         if (pool is not NodeClient node)
         {
             return found;
         }
         var hosts = (await node.HostsAsync()).Where(host => host.Url is { Length: > 0 }).ToLookup(PoolHosts.MayAnswer, host => host.Name);
         var silent = hosts[false].ToList();
-        var defined = await PoolHosts.CollectAsync(node, hosts[true], at => at.DefinitionsAsync(found.Volume), (at, _) => silent.Add(at));
+        var defined = await PoolHosts.CollectAsync(
+            context.Connect, node.Address, hosts[true], at => at.DefinitionsAsync(found.Volume), (at, _) => silent.Add(at));
         return found with { DefinedIn = defined, UncheckedHosts = silent };
     }
 
     async Task<List<DiskInfoReply>> DescribeAsync(IReadOnlyList<DiskSummary> disks)
     {
-        var running = pool is not NodeClient node ? [] : await PoolHosts.CollectAsync(
-            node, disks.SelectMany(disk => disk.Hosts).Select(host => host.Split(", ")[0]), there => there.GuestsAsync(),
-            (host, failed) => warn?.Invoke($"warning: the guests of '{host}' are not shown: {failed.Message}"));
-        var guests = running.SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
+        var guests = (await RunningGuestsAsync(disks)).SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
             .ToLookup(use => use.Volume, use => use.Name);
-        return [.. disks.Select(disk => new DiskInfoReply(
-            disk.Name, disk.Top.Volume, disk.Top.Image, disk.Top is { Role: "template", State: "ready" } ? "template" : disk.Top.State,
-            [.. guests[disk.Top.Volume].Distinct()], disk.Hosts, disk.Top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
-            [.. disk.Snapshots.Select(one => new DiskSnapshotReply(
-                DiskSummary.SnapshotName(one), one.Volume, one is { HalfMerged: true, State: "ready" } ? "half merged" : one.State,
-                one.VirtualSizeBytes, one.AllocatedBytes) { Part = one.Part })],
-            disk.Top.Format, disk.Top.Protected == true) { Content = disk.Top.Content })];
+        return [.. disks.Select(disk => Describe(disk, [.. guests[disk.Top.Volume].Distinct()]))];
+    }
+
+    async Task<List<GuestReply>> RunningGuestsAsync(IReadOnlyList<DiskSummary> disks)
+    {
+        if (pool is not NodeClient node)
+        {
+            return [];
+        }
+        var hosts = disks.SelectMany(disk => ActiveHost.Of(disk.Top)).Select(user => user.Host);
+        return await PoolHosts.CollectAsync(context.Connect, node.Address, hosts, there => there.GuestsAsync(),
+            (host, failed) => context.Warn($"the guests of '{host}' are not shown: {failed.Message}"));
+    }
+
+    static DiskInfoReply Describe(DiskSummary disk, List<string> guests)
+    {
+        var top = disk.Top;
+        var state = top is { Role: "template", State: "ready" } ? "template" : top.State;
+        return new DiskInfoReply(
+            disk.Name, top.Volume, top.Image, state, guests, disk.Hosts, top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
+            [.. disk.Snapshots.Select(Describe)], top.Format, top.Protected == true) { Content = top.Content };
+    }
+
+    static DiskSnapshotReply Describe(VolumeReply snapshot)
+    {
+        var state = snapshot is { HalfMerged: true, State: "ready" } ? "half merged" : snapshot.State;
+        return new(DiskSummary.SnapshotName(snapshot), snapshot.Volume, state, snapshot.VirtualSizeBytes, snapshot.AllocatedBytes)
+        {
+            Part = snapshot.Part,
+        };
     }
 }

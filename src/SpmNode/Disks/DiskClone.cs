@@ -3,17 +3,16 @@ using OvirtSpm.Formats.Volume;
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Copies a disk or one of its snapshots. A guest writes to a temporary snapshot meanwhile.</summary>
-sealed class DiskClone(DiskRunner runner)
+sealed class DiskClone(WorkflowContext context, IStoragePool pool)
 {
     static readonly TemporarySnapshot Snapshot = new(SnapshotLabel.Clone);
 
     public async Task<VolumeReply> RunAsync(CloneDiskRequest asked)
     {
-        var pool = runner.Pool;
-        var disk = await new DiskCatalog(pool).SummaryAsync(asked.Disk);
-        var request = await new DiskSteps(pool).NewDiskAsync(asked.Name, asked.Request ?? DiskSteps.NewId());
+        var disk = await DiskCatalog.SummaryAsync(pool, asked.Disk);
+        var request = await new DiskSteps(context, pool).NewDiskAsync(asked.Name, asked.Request ?? DiskSteps.NewId());
         Task<VolumeReply> CopyAsync(VolumeReply source) =>
-            pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, runner.Progress, runner.Stop);
+            pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, context.Progress, context.Stop);
         VolumeReply? Find(string name) => disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == name || one.Volume == name);
 
         if (asked.Snapshot?.Trim() is { } wanted)
@@ -36,7 +35,7 @@ sealed class DiskClone(DiskRunner runner)
         {
             return await CopyAsync(top);
         }
-        var quiet = new DiskRunner(pool, new DiskProgress(), runner.Stop);
+        var quiet = new DiskRunner(context with { Progress = new() }, pool);
         var snapshot = Snapshot.FreeNameIn(disk);
         var above = (await quiet.RunAsync(new SnapshotDiskRequest(snapshot) { Disk = top.Volume })).Result?.Volume ?? disk.Name;
         try
@@ -51,8 +50,11 @@ sealed class DiskClone(DiskRunner runner)
     }
 
     /// <remarks>The merge also runs after a cancellation.</remarks>
-    async Task<VolumeReply> MergeAsync(string top, string snapshot) => Cli.RunningGuest.ResultOf(
-        await new DiskRunner(runner.Pool, new(), CancellationToken.None).RunAsync(new DeleteSnapshotRequest(snapshot) { Disk = top }));
+    async Task<VolumeReply> MergeAsync(string top, string snapshot)
+    {
+        var runner = new DiskRunner(context with { Progress = new(), Stop = CancellationToken.None }, pool);
+        return RunningGuest.ResultOf(await runner.RunAsync(new DeleteSnapshotRequest(snapshot) { Disk = top }));
+    }
 
     async Task TryMergeAsync(string top, string name, string snapshot)
     {
@@ -62,9 +64,8 @@ sealed class DiskClone(DiskRunner runner)
         }
         catch (Exception failed) when (failed is Refusal or WorkCancelledException)
         {
-            runner.Progress.Note(
-                $"warning: a temporary snapshot remains: {failed.Message} Delete it with "
-                    + $"'spm snapshot delete {Shell.Word(name)} {Shell.Word(snapshot)}'.");
+            context.Warn($"a temporary snapshot remains: {failed.Message} Delete it with "
+                + $"'spm snapshot delete {Shell.Word(name)} {Shell.Word(snapshot)}'.");
         }
     }
 }

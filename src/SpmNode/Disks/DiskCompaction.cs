@@ -1,53 +1,54 @@
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Takes a snapshot and pulls it into the new top volume, which receives only the clusters in use.</summary>
-sealed class DiskCompaction(DiskRunner runner)
+sealed class DiskCompaction(WorkflowContext context, NodeClient node)
 {
     const string Snapshot = SnapshotLabel.Compaction;
 
+    readonly DiskRunner runner = new(context, node);
+
     public async Task<VolumeReply> RunAsync(CompactDiskRequest asked)
     {
-        var node = (NodeClient)runner.Pool;
         var top = await node.AskAsync(new GetVolumeRequest(asked.Disk));
         if (top.Format != "cow")
         {
             throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
         }
         var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
-        await (chain.Host is null ? EarlierSpm.RefuseAsync(node, "compacts only the disks of running guests") : Task.CompletedTask);
-        await ReduceSnapshotsAsync(node, chain);
-        runner.Progress.Step = (0, 0);
-        (top, var left) = await ResumeAsync(node, top);
-        runner.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
+        if (chain.Host is null)
+        {
+            await EarlierSpm.RefuseAsync(context.Connect, node, "compacts only the disks of running guests");
+        }
+        await ReduceSnapshotsAsync(chain);
+        context.Progress.Step = (0, 0);
+        (top, var left) = await ResumeAsync(top);
+        context.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
         var above = top;
         if (left is null)
         {
             above = RunningGuest.ResultOf(await runner.RunAsync(new SnapshotDiskRequest(Snapshot, "off") { Disk = top.Volume }));
             await TemporarySnapshot.LabelAsync(node, top);
         }
-        runner.Progress.Step = (0, 1);
+        context.Progress.Step = (0, 1);
         try
         {
             var live = new GuestWork.Merge(Snapshot, Pull: true, asked.BytesPerSecond);
-            return RunningGuest.ResultOf(await runner.RunAsync(asked with { Disk = above.Volume, Request = null },
-                step => new DiskSteps(node).ChooseAsync(step, live, () => new VolumeChange.Pull(Snapshot))));
+            return RunningGuest.ResultOf(await runner.ChangeAsync(above.Volume, null, live, () => new VolumeChange.Pull(Snapshot)));
         }
         catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
         {
             var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {Shell.Word(above.Volume)}', "
-                + "or release the "
-                + $"partial copy with 'spm snapshot delete {Shell.Word(above.Volume)} {Shell.Word(Snapshot)}'.";
+                + $"or release the partial copy with 'spm snapshot delete {Shell.Word(above.Volume)} {Shell.Word(Snapshot)}'.";
             throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
         }
     }
 
     /// <returns>The disk's top, and the snapshot of an interrupted run if the compaction can continue with it.</returns>
-    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(NodeClient node, VolumeReply top)
+    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(VolumeReply top)
     {
-        var disk = await new DiskCatalog(node).SummaryAsync(top.Volume);
+        var disk = await DiskCatalog.SummaryAsync(node, top.Volume);
         if (disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == Snapshot) is not { } left)
         {
             return (top, null);
@@ -68,7 +69,7 @@ sealed class DiskCompaction(DiskRunner runner)
     }
 
     /// <summary>R51: frees the unused space of the disk's snapshots. It runs first, because the copy may need that space.</summary>
-    async Task ReduceSnapshotsAsync(NodeClient node, SnapshotsReply chain)
+    async Task ReduceSnapshotsAsync(SnapshotsReply chain)
     {
         if (chain.Snapshots is [] || await node.AskAsync(new GetDomainRequest()) is not { Kind: "block" } domain)
         {
@@ -88,12 +89,12 @@ sealed class DiskCompaction(DiskRunner runner)
             }
             catch (Refusal refused)
             {
-                runner.Progress.Note($"snapshot '{snapshot.Name}' keeps its unused space: {refused.Message}");
+                context.Note($"snapshot '{snapshot.Name}' keeps its unused space: {refused.Message}");
             }
         }
         if (freedBytes > 0)
         {
-            runner.Progress.Note($"the snapshots have returned {SizeText.Format(freedBytes)} of unused space to the pool.");
+            context.Note($"the snapshots have returned {SizeText.Format(freedBytes)} of unused space to the pool.");
         }
     }
 }

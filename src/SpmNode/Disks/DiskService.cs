@@ -3,7 +3,6 @@ using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps;
 
@@ -12,7 +11,8 @@ namespace OvirtSpm.SpmNode.Disks;
 /// <summary>Serves <c>/v1/disks</c> as a client of its own node, so each step is authorized, audited and forwarded as usual.</summary>
 /// <remarks>A task with several steps is kept only in memory. If the node stops, repeating the request completes the work.</remarks>
 /// <param name="self">The address of this node's API.</param>
-sealed class DiskService(INodeService node, string self) : IDiskService
+/// <param name="readDomains">Reads the host's domains, which may change while the node runs.</param>
+sealed class DiskService(INodeService node, string self, Func<DomainSet> readDomains) : IDiskService
 {
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
@@ -23,15 +23,17 @@ sealed class DiskService(INodeService node, string self) : IDiskService
 
     int HostId => node.Status().HostId;
 
-    public Task<IReadOnlyList<DiskInfoReply>> ListAsync(Caller caller) => ForAsync(caller, own => new DiskCatalog(own).ListAsync());
+    public Task<IReadOnlyList<DiskInfoReply>> ListAsync(Caller caller) =>
+        ForAsync(caller, (context, own) => new DiskCatalog(context, own).ListAsync());
 
-    public Task<DiskInfoReply> GetAsync(Caller caller, string disk) => ForAsync(caller, own => new DiskCatalog(own).GetAsync(disk));
+    public Task<DiskInfoReply> GetAsync(Caller caller, string disk) =>
+        ForAsync(caller, (context, own) => new DiskCatalog(context, own).GetAsync(disk));
 
     public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
-        DefinedGuests.Using(await new DiskCatalog(node).SummaryAsync(disk))
+        DefinedGuests.Using(await DiskCatalog.SummaryAsync(node, disk))
             .ConvertAll(name => new DefinedGuestReply(name, node.Status().Name));
 
-    public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async own =>
+    public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async (context, own) =>
     {
         if (request.Request is { } id && !RequestId.TryParse(id, out _))
         {
@@ -48,13 +50,14 @@ sealed class DiskService(INodeService node, string self) : IDiskService
         if (request is CreateDiskRequest)
         {
             // The new name is looked up in the host's other domains, too.
-            DomainRoute.Current = DomainRoute.Of(HostDomains.Read());
+            context = context with { Domains = readDomains() };
         }
-        var task = await (DiskRunner.SequenceOf(request) is { } kind
-            ? BeginAsync(caller, own, kind, request) : new DiskSteps(own).BeginAsync(request));
+        var task = DiskRunner.SequenceOf(request) is { } kind
+            ? await BeginAsync(caller, own, kind, request)
+            : await new DiskSteps(context, own).BeginAsync(request);
         try
         {
-            return waits ? await new DiskRunner(own, new DiskProgress(), CancellationToken.None).FollowAsync(task) : task;
+            return waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
         }
         catch (OperationCanceledException cancelled)
         {
@@ -65,20 +68,21 @@ sealed class DiskService(INodeService node, string self) : IDiskService
     public async Task<TaskReply> TaskAsync(Caller caller, string task, TimeSpan wait)
     {
         wait = wait < LongestWait ? wait : LongestWait;
-        if (DiskRoutes.HostOf(task) != HostId)
+        if (!IsOwn(task))
         {
-            return await ForAsync(caller, async own => await (await AtAsync(own, task)).TaskAsync(task, wait));
+            return await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).TaskAsync(task, wait));
         }
         await Task.WhenAny(board.EndOf(task), Task.Delay(wait));
         return WithDetails(board.Find(task) ?? throw Unknown(task));
     }
 
-    public async Task<TaskReply> CancelAsync(Caller caller, string task) => DiskRoutes.HostOf(task) == HostId
+    public async Task<TaskReply> CancelAsync(Caller caller, string task) => IsOwn(task)
         ? WithDetails(board.Cancel(task) ?? throw Unknown(task))
-        : await ForAsync(caller, async own => await (await AtAsync(own, task)).CancelTaskAsync(task));
+        : await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).CancelTaskAsync(task));
 
-    static Task<NodeClient> AtAsync(NodeClient own, string task) =>
-        DiskRoutes.HostOf(task) is { } host ? own.OnAsync($"{host}") : RunningGuest.AtAsync(own, task);
+    bool IsOwn(string task) => TaskId.Parse(task) == new TaskId(TaskOwner.Sequence, HostId);
+
+    static Task<NodeClient> AtAsync(NodeClient own, string task) => own.OnAsync(TaskId.Parse(task).Host?.ToString());
 
     static Refusal Unknown(string task) =>
         Refusal.NotFound($"task {task} was not found. A restart of its node interrupts it; repeat the command to complete it.");
@@ -88,7 +92,7 @@ sealed class DiskService(INodeService node, string self) : IDiskService
     {
         if (request is CloneDiskRequest or CompactDiskRequest)
         {
-            await new DiskCatalog(own).FindAsync(request.Disk);
+            await DiskCatalog.FindAsync(own, request.Disk);
         }
         var (subject, goal) = request switch
         {
@@ -99,7 +103,7 @@ sealed class DiskService(INodeService node, string self) : IDiskService
             _ => (request.Disk, ""),
         };
         var digest = $"{RequestId.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
-        var others = await PoolHosts.TasksAsync(own, host => host.DiskTasksAsync());
+        var others = await PoolHosts.TasksAsync(ContextOf(caller).Connect, own, host => host.DiskTasksAsync());
         if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
         {
             return same;
@@ -108,19 +112,18 @@ sealed class DiskService(INodeService node, string self) : IDiskService
         {
             details.TryRemove(expired, out _);
         }
-        var id = DiskRoutes.TaskOf(HostId, digest);
+        var id = TaskId.OfSequence(HostId, digest);
         return WithDetails(board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop)));
     }
 
     async Task<object> WorkAsync(Caller caller, DiskRequest request, string id, IProgress<double> bar, CancellationToken stop)
     {
         var progress = details[id] = new DiskProgress(bar);
-        TokenClient.ActFor(caller, waitsForFailover: true);
-        DomainRoute.Current = DomainRoute.Of(HostDomains.Read());
-        await using var own = TokenClient.OfUser(self);
+        var context = ContextOf(caller, waitsForFailover: true) with { Domains = readDomains(), Progress = progress, Stop = stop };
+        await using var own = context.Connect(self);
         try
         {
-            var result = (await new DiskRunner(own, progress, stop).RunAsync(request)).Result;
+            var result = (await new DiskRunner(context, own).RunAsync(request)).Result;
             await new RepeatedRequests(own).FinishAsync(request, result);
             return result ?? new object();
         }
@@ -141,10 +144,14 @@ sealed class DiskService(INodeService node, string self) : IDiskService
 
     TaskReply WithDetails(TaskReply task) => task with { Details = details.GetValueOrDefault(task.Task)?.Details ?? new([]) };
 
-    async Task<T> ForAsync<T>(Caller caller, Func<NodeClient, Task<T>> act)
+    /// <summary>Every client acts for the caller, so that no step runs with the node's own rights.</summary>
+    static WorkflowContext ContextOf(Caller caller, bool waitsForFailover = false) =>
+        new((url, timeout, spm) => new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waitsForFailover }.For(caller));
+
+    async Task<T> ForAsync<T>(Caller caller, Func<WorkflowContext, NodeClient, Task<T>> act)
     {
-        TokenClient.ActFor(caller);
-        await using var own = TokenClient.OfUser(self);
-        return await act(own);
+        var context = ContextOf(caller);
+        await using var own = context.Connect(self);
+        return await act(context, own);
     }
 }

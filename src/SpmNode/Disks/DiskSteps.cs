@@ -1,15 +1,12 @@
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.VolumeOps.Live;
 
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Starts the disk operations that are a single request, either to the node of the disk's guest or to the SPM.</summary>
 /// <remarks>The result is that node's own task, so it survives whatever that task survives.</remarks>
-sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
+sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
 {
-    readonly DiskCatalog catalog = new(pool);
-
     public static string NewId() => new RequestIds(0, Guid.NewGuid()).Next();
 
     public Task<TaskReply> BeginAsync(DiskRequest request) => (request with { Request = request.Request ?? NewId() }) switch
@@ -19,8 +16,9 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         CreateDiskRequest asked => CreateAsync(asked),
         ResizeDiskRequest asked => ResizeAsync(asked),
         SnapshotDiskRequest asked => SnapshotAsync(asked with { Name = SnapshotList.Checked(asked.Name, "snapshot") }),
-        DeleteSnapshotRequest asked => ChooseAsync(asked, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
-            () => asked.Pull ? throw MergeVerbs.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot)),
+        DeleteSnapshotRequest asked => ChooseAsync(
+            asked.Disk, asked.Request!, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
+            () => asked.Pull ? throw VolumeMerge.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot)),
         RevertDiskRequest asked => AskSpmAsync(new VolumeChange.Revert(asked.Snapshot) { Volume = asked.Disk, Request = asked.Request }),
         ProtectDiskRequest asked => ProtectAsync(asked),
         DeleteDiskRequest asked => DeleteAsync(asked),
@@ -28,34 +26,31 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
     };
 
     /// <summary>The request for a new thin disk, after checking its name.</summary>
-    public async Task<CreateVolumeRequest> NewDiskAsync(string? name, string id) =>
-        new($"{RequestId.UuidOf(id)}", null, 0, "cow", await catalog.CheckNameAsync(name, $"{RequestId.UuidOf(id)}"),
-            Request: id, Unique: true);
+    public async Task<CreateVolumeRequest> NewDiskAsync(string? name, string id)
+    {
+        var volume = $"{RequestId.UuidOf(id)}";
+        name = await new DiskCatalog(context, pool).CheckNameAsync(name, volume);
+        return new(volume, null, 0, "cow", name, Request: id, Unique: true);
+    }
 
     /// <summary>Sends the work to the node of the guest that writes to the disk or, if there is none, the change to the SPM.</summary>
-    public async Task<TaskReply> ChooseAsync(DiskRequest asked, GuestWork live, Func<VolumeChange> stopped)
-    {
-        string? advice = null;
-        await using var running = await RunningGuest.TryBeginAsync(
-            (pool as NodeClient)?.Address, live with { Id = RequestId.UuidOf(asked.Request!), Disks = live.Disks ?? [asked.Disk] },
-            advise: text => advice = text);
-        try
-        {
-            // The SPM is about to refuse a disk that is active without a watched guest, so wait for that.
-            return running?.Reply ?? await AskSpmAsync(stopped() with { Volume = asked.Disk, Request = asked.Request }, advice is not null);
-        }
-        catch (Refusal active) when (active.Code == RefusalCode.Conflict && advice is not null)
-        {
-            throw new Refusal(active.Code, $"{active.Message} {advice}") { Reason = active.Reason, Host = active.Host };
-        }
-    }
+    public Task<TaskReply> ChooseAsync(string disk, string id, GuestWork live, Func<VolumeChange> stopped) => RunningGuest.ChooseAsync(
+        context, (pool as NodeClient)?.Address, live with { Id = RequestId.UuidOf(id), Disks = live.Disks ?? [disk] },
+        live: running => Task.FromResult(running.Reply),
+        stopped: isActive => AskSpmAsync(stopped() with { Volume = disk, Request = id }, waits: isActive));
 
     static TaskReply Done(string? id, string kind, object result) => new(
         id!, kind, (result as VolumeReply)?.Volume ?? ((DeleteVolumeReply)result).Volume, "done", Progress: 1, CanCancel: false,
         Result: result as VolumeReply, Deleted: result as DeleteVolumeReply);
 
-    async Task<TaskReply> AskSpmAsync(ITaskRequest request, bool waits = false) => pool is NodeClient node && request.IsLong && !waits
-        ? await node.BeginAsync(request) : Done(request.Request, request.Kind, await request.AskAsync(pool, progress));
+    async Task<TaskReply> AskSpmAsync(ITaskRequest request, bool waits = false)
+    {
+        if (pool is NodeClient node && request.IsLong && !waits)
+        {
+            return await node.BeginAsync(request);
+        }
+        return Done(request.Request, request.Kind, await request.AskAsync(pool, context.Progress));
+    }
 
     async Task<bool> IsLocalAsync() => LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
 
@@ -63,7 +58,8 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
     {
         var request = await NewDiskAsync(asked.Name, asked.Request!);
         // Any other parent would become read-only. On local storage, a name may stand for several versions of a template.
-        if (asked.Template is { } name && !await IsLocalAsync() && (await catalog.FindAsync(name)).Role != "template")
+        if (asked.Template is { } name && !await IsLocalAsync()
+            && (await DiskCatalog.FindAsync(pool, name)).Role != "template")
         {
             throw Refusal.Conflict($"'{name}' is not a template. To copy that disk, run "
                 + $"'spm disk clone {Shell.Word(name)} {Shell.Word(request.Alias)}'.");
@@ -74,14 +70,19 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         });
     }
 
-    Task<TaskReply> SnapshotAsync(SnapshotDiskRequest asked) => asked.Quiesce is "off" or "try" or "must"
-        ? ChooseAsync(asked, new GuestWork.Snapshot(asked.Name, asked.Quiesce) { Disks = [asked.Disk, .. asked.With ?? []] },
-            () => new VolumeChange.CreateSnapshot(asked.Name, asked.With))
-        : throw Refusal.Invalid($"'quiesce' is '{asked.Quiesce}', but must be off, try or must.");
+    Task<TaskReply> SnapshotAsync(SnapshotDiskRequest asked)
+    {
+        if (asked.Quiesce is not ("off" or "try" or "must"))
+        {
+            throw Refusal.Invalid($"'quiesce' is '{asked.Quiesce}', but must be off, try or must.");
+        }
+        var live = new GuestWork.Snapshot(asked.Name, asked.Quiesce) { Disks = [asked.Disk, .. asked.With ?? []] };
+        return ChooseAsync(asked.Disk, asked.Request!, live, () => new VolumeChange.CreateSnapshot(asked.Name, asked.With));
+    }
 
     async Task<TaskReply> ResizeAsync(ResizeDiskRequest asked)
     {
-        var top = await catalog.FindAsync(asked.Disk);
+        var top = await DiskCatalog.FindAsync(pool, asked.Disk);
         if (asked.SizeBytes < top.VirtualSizeBytes && top.Format != "tree")
         {
             throw Refusal.Invalid($"disk '{asked.Disk}' has {SizeText.Format(top.VirtualSizeBytes)}, and cannot shrink to "
@@ -90,7 +91,7 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         if (top.Format != "raw" || await IsLocalAsync())
         {
             return await ChooseAsync(
-                asked with { Disk = top.Volume }, new GuestWork.Resize(asked.SizeBytes), () => new VolumeChange.Resize(asked.SizeBytes));
+                top.Volume, asked.Request!, new GuestWork.Resize(asked.SizeBytes), () => new VolumeChange.Resize(asked.SizeBytes));
         }
         if (DiskSummary.HostsOf(top) is [var host, ..])
         {
@@ -105,7 +106,7 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
     {
         // A protected volume may have become the parent of another since.
         var top = !asked.On && await pool.AskAsync(new GetVolumeRequest(asked.Disk)) is { Protected: true } labeled
-            ? labeled : await catalog.FindAsync(asked.Disk);
+            ? labeled : await DiskCatalog.FindAsync(pool, asked.Disk);
         if (pool is NodeClient node)
         {
             // The SPM checks this too, but an older one would only report that it cannot read the request.
@@ -120,7 +121,7 @@ sealed class DiskSteps(IStoragePool pool, IProgress<double>? progress = null)
         VolumeReply top;
         try
         {
-            top = await catalog.FindAsync(asked.Disk);
+            top = await DiskCatalog.FindAsync(pool, asked.Disk);
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
         {

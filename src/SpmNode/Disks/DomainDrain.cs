@@ -1,43 +1,43 @@
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Closes a domain and moves its disks, one at a time. It keeps no state, and can be repeated.</summary>
 /// <param name="node">The node of the domain to drain.</param>
-sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progress, CancellationToken stop)
+sealed class DomainDrain(WorkflowContext context, NodeClient node)
 {
     static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(30);
 
-    readonly DomainNode source = route.All.First(domain => domain.Url == node.Address);
+    readonly DomainNode source = context.Domains.All.First(domain => domain.Url == node.Address);
 
-    static async Task<T> AskAsync<T>(DomainNode domain, IPoolRequest<T> request)
+    async Task<T> AskAsync<T>(DomainNode domain, IPoolRequest<T> request)
     {
-        await using var node = TokenClient.OfUser(domain.Url);
-        return await node.AskAsync(request);
+        await using var there = context.Connect(domain.Url);
+        return await there.AskAsync(request);
     }
 
     public async Task RunAsync(DrainDomainRequest asked)
     {
-        var candidates = (asked.To is [_, ..] named ? named.Select(name => route.Get(name ?? "")) : route.All).Except([source]).ToList();
+        var chosen = asked.To is [_, ..] named ? named.Select(name => context.Domains.Get(name ?? "")) : context.Domains.All;
+        var candidates = chosen.Except([source]).ToList();
         var targets = await Task.WhenAll((await TargetsAsync(candidates)).Select(async target =>
             (Domain: target, Volumes: await AskAsync(target.Node, new ListVolumesRequest()))));
         var volumes = await AskAsync(source, new ListVolumesRequest());
         var steps = DrainPlan.Build(volumes, targets.Select(one => (one.Domain, one.Volumes.Select(volume => volume.Volume).ToHashSet())));
-        await SpaceVerb.ChangeAsync(node, new SpaceRequest(State: "closed"));
+        await SpaceChange.RunAsync(node, new SpaceRequest(State: "closed"));
         // An interrupted move may have removed a disk here before its copy became usable.
         var unfinished = targets.SelectMany(one => one.Volumes.Where(copy => copy is { State: "arriving", Role: "leaf" }
             && volumes.All(volume => volume.Volume != copy.Volume)).Select(copy => new DrainStep(copy, one.Domain.Node)));
         steps.InsertRange(0, unfinished);
         foreach (var (index, step) in steps.Index())
         {
-            stop.ThrowIfCancellationRequested();
-            progress.Step = ((double)index / steps.Count, 1.0 / steps.Count);
+            context.Stop.ThrowIfCancellationRequested();
+            context.Progress.Step = ((double)index / steps.Count, 1.0 / steps.Count);
             await RunAsync(step, asked.BytesPerSecond);
         }
         var left = (await AskAsync(source, new ListVolumesRequest())).Count;
-        progress.Change(details => details with { Left = left });
-        if (left > 0 || progress.Details.Moves?.Any(move => move.Error is not null) == true)
+        context.Progress.Change(details => details with { Left = left });
+        if (left > 0 || context.Progress.Details.Moves?.Any(move => move.Error is not null) == true)
         {
             throw Refusal.Conflict(
                 $"the drain is incomplete; volumes left in '{source.Name}': {left}. Fix the causes, and repeat the command.");
@@ -46,7 +46,7 @@ sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progre
 
     async Task<List<Placement>> TargetsAsync(List<DomainNode> candidates)
     {
-        var answers = await Placement.SurveyAsync([source, .. candidates], SurveyTimeout);
+        var answers = await Placement.SurveyAsync(context.Connect, [source, .. candidates], SurveyTimeout);
         if (answers.FirstOrDefault(answer => answer.Value is null) is { Failure: { } why } silent)
         {
             throw new Refusal(why.Code, $"domain '{silent.Domain.Name}': {why.Message} Nothing was changed."
@@ -58,14 +58,20 @@ sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progre
             throw Refusal.Unsupported($"'{source.Name}' is on local storage. Copy its disks with 'spm volume create --from'.");
         }
         var open = answers.Skip(1).Select(answer => answer.Value!).Where(target => target is { IsShared: true, IsOpen: true }).ToList();
-        return open.FindAll(target => target.Hosts.IsSupersetOf(from.Hosts)) is [_, ..] usable ? usable : throw Refusal.Conflict(
-            (open is [var first, ..] ? $"domain '{first.Node.Name}' is not attached on {string.Join(", ", from.Hosts.Except(first.Hosts))}"
-                : "there is no other active shared domain") + ". Nothing was changed. Run 'spm domain attach' on every host first.");
+        var usable = open.FindAll(target => target.Hosts.IsSupersetOf(from.Hosts));
+        if (usable is not [])
+        {
+            return usable;
+        }
+        var problem = open is [var first, ..]
+            ? $"domain '{first.Node.Name}' is not attached on {string.Join(", ", from.Hosts.Except(first.Hosts))}"
+            : "there is no other active shared domain";
+        throw Refusal.Conflict($"{problem}. Nothing was changed. Run 'spm domain attach' on every host first.");
     }
 
     async Task RunAsync(DrainStep step, long bytesPerSecond)
     {
-        var (volume, pair) = (step.Volume, new DomainPair(source.Url, step.To.Url, progress, stop));
+        var (volume, pair) = (step.Volume, new DomainPair(context, source.Url, step.To.Url));
         string? error = null;
         try
         {
@@ -90,7 +96,7 @@ sealed class DomainDrain(DomainRoute route, NodeClient node, DiskProgress progre
             error = refused.Message;
         }
         var outcome = new DrainedDisk(volume.Volume, volume.Alias, step.To.Name, error);
-        progress.Change(details => details with { Moves = [.. details.Moves ?? [], outcome] });
+        context.Progress.Change(details => details with { Moves = [.. details.Moves ?? [], outcome] });
     }
 
     /// <summary>A protected template moves like any other, unless a disk that stays still needs it.</summary>

@@ -66,7 +66,7 @@ sealed class RepeatedRequests(IStoragePool pool)
     {
         try
         {
-            return await new DiskCatalog(pool).FindAsync(disk);
+            return await DiskCatalog.FindAsync(pool, disk);
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
         {

@@ -3,6 +3,8 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>Chooses a command's domain: the one that has the named volume, guest or task, or the best one for a new volume.</summary>
 sealed class DomainChoice(DomainRoute route)
 {
+    readonly WorkflowContext context = CommandContext.Create() with { Domains = route };
+
     /// <param name="on">The host whose guests are searched; null for this one.</param>
     public async Task<DomainRoute> ChooseAsync(DomainScope scope, string? on = null) =>
         scope is DomainScope.NewVolume volume ? await PlaceAsync(volume)
@@ -35,7 +37,7 @@ sealed class DomainChoice(DomainRoute route)
         }
         if (scope is DomainScope.OfGuest(var guest))
         {
-            var answers = await DomainQuery.AskAsync(route.All, async node =>
+            var answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
                 (await (await node.OnAsync(on)).GuestsAsync()).FirstOrDefault(one => one.Name == guest));
             RefuseSilent(answers, $"guest '{guest}'");
             var watching = answers.Where(answer => answer.Value is not null).ToList();
@@ -44,9 +46,11 @@ sealed class DomainChoice(DomainRoute route)
         }
         if (scope is DomainScope.OfTask(var task))
         {
-            var answers = await DomainQuery.AskAsync(route.All, async node =>
-                await (await Cli.RunningGuest.AtAsync(node, task)).TaskAsync(task));
-            return answers.FirstOrDefault(answer => answer.Value is not null)?.Domain;
+            var answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
+                await (await node.AtTaskAsync(task)).TaskAsync(task));
+            // A domain that is between two SPMs may have the task.
+            return answers.FirstOrDefault(answer => answer.Value is not null)?.Domain
+                ?? answers.FirstOrDefault(answer => TaskWatch.IsBetweenSpms(answer.Failure))?.Domain;
         }
         return scope == DomainScope.NamedForGuest
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
@@ -55,7 +59,7 @@ sealed class DomainChoice(DomainRoute route)
     /// <param name="acceptsReplicas">Whether to accept a template that exists in several domains under one UUID.</param>
     async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas, bool onlyReads = false)
     {
-        var answers = await DomainQuery.AskAsync(route.All, node => node.AskAsync(new GetVolumeRequest(reference)));
+        var answers = await DomainQuery.AskAsync(context.Connect, route.All, node => node.AskAsync(new GetVolumeRequest(reference)));
         // As within a domain, an alias wins over a UUID prefix. The unfinished copy of a move is not the volume.
         var matches = answers.Where(answer => answer.Value is not null)
             .GroupBy(answer => (answer.Value!.State != "arriving", answer.Value.Alias == reference.Trim())).MaxBy(rank => rank.Key)
@@ -78,7 +82,8 @@ sealed class DomainChoice(DomainRoute route)
         var chosen = route.Chosen ?? await ExistingAsync(asked);
         if ((asked.Parent ?? asked.Source) is not { } reference)
         {
-            return route with { Chosen = chosen ?? (asked.IsForHome ? route.All[0] : await Placement.ChooseAsync(route.All, [])) };
+            chosen ??= asked.IsForHome ? route.All[0] : await Placement.ChooseAsync(context, route.All, []);
+            return route with { Chosen = chosen };
         }
         if (chosen is not null && await HasAsync(chosen, reference)
             || await VolumeAsync(reference, acceptsReplicas: true) is not [{ Value: { } volume, Domain: var origin }, ..] matches)
@@ -87,7 +92,7 @@ sealed class DomainChoice(DomainRoute route)
         }
         var holders = matches.ConvertAll(match => match.Domain);
         var canCross = asked.Parent is null || volume.Role == "template";
-        chosen ??= canCross ? await Placement.ChooseAsync(route.All, holders) : origin;
+        chosen ??= canCross ? await Placement.ChooseAsync(context, route.All, holders) : origin;
         if (holders.Contains(chosen))
         {
             return route with { Chosen = chosen };
@@ -100,8 +105,8 @@ sealed class DomainChoice(DomainRoute route)
             $"'{reference}' is in domain '{origin.Name}', and only a template can be a parent in another one. Copy it with --from.");
     }
 
-    static async Task<bool> HasAsync(DomainNode domain, string reference) =>
-        await DomainQuery.AskAsync([domain], node => node.AskAsync(new GetVolumeRequest(reference))) is [var answer]
+    async Task<bool> HasAsync(DomainNode domain, string reference) =>
+        await DomainQuery.AskOneAsync(context.Connect, domain.Url, node => node.AskAsync(new GetVolumeRequest(reference))) is var answer
         && (IsSilent(answer.Failure) || answer.Value is { State: not "arriving" });
 
     /// <summary>The domain that already has the UUID, or the unique alias, and so has to answer the request.</summary>

@@ -33,7 +33,7 @@ static class DomainList
         var (named, host) = (new TypedCommand(parsed, []).Url, HostDomains.Read());
         return (named?.StartsWith("http", StringComparison.Ordinal) == true ? await DomainRoute.AtAsync(named)
                 : host.All is [] ? null : DomainRoute.Of(host))
-            ?? new([new DomainNode(HostDomains.First, CommonOptions.UrlOf(parsed, url))]);
+            ?? new([new DomainNode(DomainSet.First, CommonOptions.UrlOf(parsed, url))]);
     }
 
     public static async Task<int> PrintStatusAsync(DomainRoute route, string? on, bool asJson)
@@ -60,8 +60,10 @@ static class DomainList
     /// </remarks>
     static async Task<List<Row>> ReadAsync(DomainRoute route, string? on)
     {
-        var statuses = DomainQuery.AskAsync(route.All, async node => await (await node.OnAsync(on)).StatusAsync());
-        var domains = await DomainQuery.AskAsync(route.All, async node => await (await node.OnAsync(on)).AskAsync(new GetDomainRequest()));
+        var statuses = DomainQuery.AskAsync(
+            TokenClient.OfUser, route.All, async node => await (await node.OnAsync(on)).StatusAsync());
+        var domains = await DomainQuery.AskAsync(
+            TokenClient.OfUser, route.All, async node => await (await node.OnAsync(on)).AskAsync(new GetDomainRequest()));
         return
         [
             .. domains.Zip(await statuses).Where(pair => on is null || pair.First.Failure?.Code != RefusalCode.NotFound).Select(pair =>

@@ -14,24 +14,29 @@ static class DomainQuery
             && seconds is > 0 and <= 3600 ? seconds
         : throw Refusal.Invalid($"SPM_DOMAIN_TIMEOUT is '{given}', but must be a number of seconds, at most 3600."));
 
-    public static Task<Answer<DomainNode, T>[]> AskAsync<T>(IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask) =>
+    public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
+        ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
         AskAsync(domains, async (domain, _) =>
         {
-            await using var node = TokenClient.OfUser(domain.Url);
+            await using var node = connect(domain.Url);
             return await ask(node);
-        });
+        }, timeout);
+
+    public static async Task<Answer<DomainNode, T>> AskOneAsync<T>(
+        ConnectNode connect, string url, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
+        (await AskAsync(connect, [new DomainNode("", url)], ask, timeout))[0];
 
     public static async Task<Answer<TDomain, T>[]> AskAsync<TDomain, T>(
         IEnumerable<TDomain> domains, Func<TDomain, CancellationToken, Task<T>> ask, TimeSpan? timeout = null)
     {
         using var limit = new CancellationTokenSource();
         var (time, stop) = (timeout ?? Timeout, limit.Token);
-        var answers = Task.WhenAll([.. domains.Select(AskOneAsync)]);
+        var answers = Task.WhenAll([.. domains.Select(AnswerAsync)]);
         // Start the timeout only now, so that this process's startup time does not count against the nodes.
         limit.CancelAfter(time);
         return await answers;
 
-        async Task<Answer<TDomain, T>> AskOneAsync(TDomain domain)
+        async Task<Answer<TDomain, T>> AnswerAsync(TDomain domain)
         {
             try
             {
@@ -43,8 +48,7 @@ static class DomainQuery
             }
             catch (Refusal refused)
             {
-                var isDown = refused.NeverSent && refused.Message.Contains(LocalSocket.AddressOf("/"), StringComparison.Ordinal)
-                    && Environment.IsPrivilegedProcess;
+                var isDown = refused is { NeverSent: true, SilentNode.Scheme: LocalSocket.Scheme } && Environment.IsPrivilegedProcess;
                 return new(domain, default, isDown ? Refusal.Unavailable("its node is not running.") : refused);
             }
             catch (Exception cut) when (cut is IOException or HttpRequestException)

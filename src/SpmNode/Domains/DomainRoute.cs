@@ -2,13 +2,8 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.SpmNode.Domains;
 
-/// <summary>A domain's name and the address of its node.</summary>
-/// <param name="Local">This host's settings for the domain; null if the node is known only by its address, as through a gateway.</param>
-sealed record DomainNode(string Name, string Url, HostDomain? Local = null);
-
-/// <summary>The domains among which a command has been routed.</summary>
-/// <param name="All">The host's domains, with the home domain first.</param>
-sealed record DomainRoute(IReadOnlyList<DomainNode> All)
+/// <summary>The domains among which a command has been routed. Only commands read it; see <see cref="CommandContext"/>.</summary>
+sealed record DomainRoute(IReadOnlyList<DomainNode> All) : DomainSet(All)
 {
     static readonly AsyncLocal<DomainRoute?> current = new();
 
@@ -46,10 +41,4 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All)
             return null;
         }
     }
-
-    public DomainNode? Find(string name) => All.FirstOrDefault(domain => domain.Name == HostDomains.Normalize(name));
-
-    public DomainNode Get(string name) => Find(name) ?? throw HostDomains.Unknown(name, All.Select(domain => domain.Name));
-
-    public string? NameAt(string url) => All.FirstOrDefault(domain => domain.Url == url)?.Name;
 }

@@ -63,7 +63,7 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
     /// Whether the argument is a domain name. An existing path is treated as a path, unless it is the location of the domain with that
     /// name.
     /// </summary>
-    static bool IsName(string? given, HostDomains host) => given is not null && HostDomains.IsName(HostDomains.Normalize(given))
+    static bool IsName(string? given, HostDomains host) => given is not null && HostDomains.IsName(DomainSet.Normalize(given))
         && (host.HasGateway && host.Find(given) is { } domain && IsAt(domain, given) || !Path.Exists(given));
 
     /// <summary>

@@ -11,24 +11,24 @@ static class DrainVerb
     {
         var name = new Argument<string>("name") { Description = "as shown by 'spm domain list'" };
         var to = new Option<string[]>("--to-domain") { Description = "move only to this domain; may be repeated" };
-        var (speed, url, json) = (RunningGuest.Speed(), CommonOptions.Url(), CommonOptions.Json());
+        var (speed, url, json) = (LiveOptions.Speed(), CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("drain", "Close a domain, and move its disks, snapshots and templates to other domains while the "
             + "guests run. The node continues if the terminal closes; Ctrl-C cancels.") { name, to, speed, url, json };
         command.SetAction(async (parsed, stop) =>
         {
             var route = DomainRoute.Current = await DomainList.RouteAsync(parsed, url);
             var source = route.Get(parsed.GetValue(name)!);
-            var request = new DrainDomainRequest(parsed.GetValue(to), RunningGuest.SpeedOf(parsed, speed));
+            var request = new DrainDomainRequest(parsed.GetValue(to), LiveOptions.SpeedOf(parsed, speed));
             await using var node = TokenClient.OfUser(source.Url);
-            await DiskOutput.ShowAsync("draining", parsed.GetValue(json), async progress =>
+            await CommandContext.RunAsync("draining", parsed.GetValue(json), stop, async context =>
             {
                 try
                 {
-                    return await new DiskRunner(node, progress, stop).SendAsync(request);
+                    return await new DiskRunner(context, node).SendAsync(request);
                 }
                 finally
                 {
-                    Print(source.Name, progress.Details, parsed.GetValue(json));
+                    Print(source.Name, context.Progress.Details, parsed.GetValue(json));
                 }
             });
         });

@@ -34,7 +34,7 @@ static class EveryDomain
         DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal)
     {
         List<Answer<DomainNode, Result>> results = [];
-        foreach (var (domain, found, failure) in await Placement.SurveyAsync(route.All))
+        foreach (var (domain, found, failure) in await Placement.SurveyAsync(TokenClient.OfUser, route.All))
         {
             if (found is null)
             {

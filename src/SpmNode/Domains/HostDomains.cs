@@ -13,8 +13,6 @@ namespace OvirtSpm.SpmNode.Domains;
 /// </code></remarks>
 sealed partial class HostDomains
 {
-    public const string First = "main";
-
     readonly List<string> attached = Directory.Exists(Attached)
         ? [.. Directory.GetFiles(Attached, "*.json").Select(file => Path.GetFileNameWithoutExtension(file)).Where(IsName).Order()] : [];
 
@@ -37,25 +35,24 @@ sealed partial class HostDomains
 
     public static bool IsName(string text) => Name().IsMatch(text) && !Guid.TryParse(text, out _);
 
-    public static string FileOf(string name) => name == First ? Path.Combine(Folder, "node.json") : Path.Combine(Attached, $"{name}.json");
+    public static string FileOf(string name) =>
+        name == DomainSet.First ? Path.Combine(Folder, "node.json") : Path.Combine(Attached, $"{name}.json");
 
-    public static string Normalize(string name) => name.Trim().ToLowerInvariant();
-
-    public static Refusal Unknown(string name, IEnumerable<string> known) =>
-        Refusal.NotFound($"no domain '{name}' is attached. The host has: {string.Join(", ", known)}.");
+    /// <summary>The link through which <c>spm-local@.service</c> finds a domain's settings; null for other units.</summary>
+    public static string? UnitFileOf(HostDomain domain) => domain.IsLocal ? Path.Combine(Folder, $"{domain.Name}.json") : null;
 
     /// <param name="name">A domain's name or UUID.</param>
     public HostDomain? Find(string name) =>
-        All.FirstOrDefault(domain => domain.Name == Normalize(name) || domain.Options.Uuid == Normalize(name));
+        All.FirstOrDefault(domain => domain.Name == DomainSet.Normalize(name) || domain.Options.Uuid == DomainSet.Normalize(name));
 
-    public HostDomain Get(string name) => Find(name) ?? throw Unknown(name, All.Select(domain => domain.Name));
+    public HostDomain Get(string name) => Find(name) ?? throw DomainSet.Unknown(name, All.Select(domain => domain.Name));
 
     /// <returns>The domain of a starting node, or null if the node is not behind a gateway.</returns>
     public HostDomain? Of(NodeOptions node) => HasGateway ? All.FirstOrDefault(domain => domain.Options.State == node.State) : null;
 
     /// <summary>The other shared domains on a node's host.</summary>
     public IEnumerable<HostDomain> Beside(NodeOptions node) =>
-        Of(node) is { } own ? All.Where(other => other.Name != own.Name && other.UnitFile is null) : [];
+        Of(node) is { } own ? All.Where(other => other.Name != own.Name && !other.IsLocal) : [];
 
     static HostDomain Load(string name)
     {
@@ -66,15 +63,16 @@ sealed partial class HostDomains
         catch (Refusal damaged)
         {
             // One damaged file must not take the other domains down.
-            var state = name == First ? NodeOptions.DefaultState : Path.Combine(SocketPlace.AttachedStates, name);
+            var state = name == DomainSet.First ? NodeOptions.DefaultState : Path.Combine(SocketPlace.AttachedStates, name);
             return new HostDomain(name, FileOf(name), new NodeOptions { State = state, Listen = "" }, damaged.Message);
         }
     }
 
     List<HostDomain> Load()
     {
-        var home = File.Exists(HomeFile) ? Normalize(File.ReadAllText(HomeFile)) : First;
-        var all = attached.Union(File.Exists(FileOf(First)) ? [First] : []).OrderBy(name => name != home).Select(Load).ToList();
+        var home = File.Exists(HomeFile) ? DomainSet.Normalize(File.ReadAllText(HomeFile)) : DomainSet.First;
+        var all = attached.Union(File.Exists(FileOf(DomainSet.First)) ? [DomainSet.First] : [])
+            .OrderBy(name => name != home).Select(Load).ToList();
         var port = HasGateway ? all.Find(domain => domain.Problem is null)?.Options.Listen : null;
         return all.ConvertAll(domain => domain.Options.Listen == port ? domain with { SharedAddress = AddressOf(domain) } : domain);
     }
@@ -84,7 +82,7 @@ sealed partial class HostDomains
     {
         var listen = IPEndPoint.Parse(domain.Options.Listen);
         var host = NodeAddress.Of(domain.Options.AdvertiseUrl, listen);
-        return domain.Name == First ? host
+        return domain.Name == DomainSet.First ? host
             : domain.Options.Uuid is { } uuid ? new NodeAddress($"{host.Url.TrimEnd('/')}{DomainPath.Prefix}{uuid}", listen) : null;
     }
 

@@ -12,31 +12,23 @@ sealed record Placement(
     /// <summary>R46: the part of <see cref="RoomBytes"/> that disk moves must leave free for guests if no reserve is set.</summary>
     public long MarginBytes { get; init; }
 
-    public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(IEnumerable<DomainNode> domains, TimeSpan? timeout = null) =>
-        DomainQuery.AskAsync(domains, async (domain, _) =>
-        {
-            await using var node = TokenClient.OfUser(domain.Url);
-            var (asking, hosts, status) = (node.AskAsync(new GetDomainRequest()), node.HostsAsync(), node.StatusAsync());
-            var found = await asking;
-            return (await status).LeaseMarginSeconds <= 0 ? throw Refusal.Unavailable("this host has no lease in it.") : new Placement(
-                domain, !LocalDomain.Is(found.Kind), found.Space.State != "closed", found.Space.FreeBytes - found.Space.ReserveBytes,
-                found.FreeSlots ?? int.MaxValue,
-                (await hosts).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet(),
-                found.Kind == "block" ? found.ExtentSizeBytes : null)
-            {
-                MarginBytes = found.Space.FreeBytes - found.Space.ReserveBytes - MaintenanceSpace.Of(found).MaintenanceBytes,
-            };
-        }, timeout);
+    public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(
+        ConnectNode connect, IEnumerable<DomainNode> domains, TimeSpan? timeout = null) =>
+        DomainQuery.AskAsync(domains, (domain, _) => ReadAsync(connect, domain), timeout);
 
     /// <param name="preferred">The domains that have the new volume's parent or source.</param>
-    public static async Task<DomainNode> ChooseAsync(IReadOnlyList<DomainNode> domains, IReadOnlyList<DomainNode> preferred)
+    public static async Task<DomainNode> ChooseAsync(
+        WorkflowContext context, IReadOnlyList<DomainNode> domains, IReadOnlyList<DomainNode> preferred)
     {
-        var answers = await SurveyAsync(domains);
-        var chosen = Choose(answers.Select(answer => answer.Value).OfType<Placement>(), preferred)?.Node ?? throw new Refusal(
-            answers.Any(answer => answer.Failure is not null) ? RefusalCode.Unavailable : RefusalCode.NoSpace,
-            "no shared domain can take a new disk: each is closed, full or not responding. See 'spm domain list', or specify --domain.");
-        await Console.Error.WriteLineAsync($"spm: using domain '{chosen.Name}'");
-        return chosen;
+        var answers = await SurveyAsync(context.Connect, domains);
+        if (Choose(answers.Select(answer => answer.Value).OfType<Placement>(), preferred) is not { } chosen)
+        {
+            var code = answers.Any(answer => answer.Failure is not null) ? RefusalCode.Unavailable : RefusalCode.NoSpace;
+            throw new Refusal(code, "no shared domain can take a new disk: each is closed, full or not responding. "
+                + "See 'spm domain list', or specify --domain.");
+        }
+        context.Note($"using domain '{chosen.Node.Name}'");
+        return chosen.Node;
     }
 
     /// <summary>
@@ -47,4 +39,23 @@ sealed record Placement(
         domains.Where(one => one.IsOpen && (one.IsShared || preferred.Contains(one.Node)))
             .Where(one => one.RoomBytes >= bytes && one.FreeSlots >= slots)
             .MaxBy(one => (preferred.Contains(one.Node), one.Hosts.Count, one.RoomBytes));
+
+    static async Task<Placement> ReadAsync(ConnectNode connect, DomainNode domain)
+    {
+        await using var node = connect(domain.Url);
+        var (asking, hosts, status) = (node.AskAsync(new GetDomainRequest()), node.HostsAsync(), node.StatusAsync());
+        var found = await asking;
+        if ((await status).LeaseMarginSeconds <= 0)
+        {
+            throw Refusal.Unavailable("this host has no lease in it.");
+        }
+        var roomBytes = found.Space.FreeBytes - found.Space.ReserveBytes;
+        var running = (await hosts).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
+        return new Placement(
+            domain, IsShared: !LocalDomain.Is(found.Kind), IsOpen: found.Space.State != "closed", roomBytes,
+            found.FreeSlots ?? int.MaxValue, running, found.Kind == "block" ? found.ExtentSizeBytes : null)
+        {
+            MarginBytes = roomBytes - MaintenanceSpace.Of(found).MaintenanceBytes,
+        };
+    }
 }

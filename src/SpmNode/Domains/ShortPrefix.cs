@@ -36,7 +36,7 @@ static class ShortPrefix
             if (DomainRoute.Current is { All.Count: > 1 } route && await ShortPrefixRule.FindByPrefixAsync(pool, word) is not null)
             {
                 // The disk that had this name may have been in another domain than the one with the matching UUID.
-                var domains = await DomainQuery.AskAsync(route.All, node => node.AskAsync(new GetDomainRequest()));
+                var domains = await DomainQuery.AskAsync(TokenClient.OfUser, route.All, node => node.AskAsync(new GetDomainRequest()));
                 foreach (var domain in domains.Select(answer => answer.Value).OfType<DomainReply>())
                 {
                     ShortPrefixRule.RefuseFormerName(word, domain.Space);

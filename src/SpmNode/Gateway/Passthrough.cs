@@ -32,7 +32,7 @@ sealed partial class Passthrough(NodeLinks nodes)
             {
                 await next(connection);
             }
-            else if (nodes.Domains.Find(name.Groups[1].Success ? name.Groups[1].Value : HostDomains.First) is { } domain)
+            else if (nodes.Domains.Find(name.Groups[1].Success ? name.Groups[1].Value : DomainSet.First) is { } domain)
             {
                 await using var node = await NodeLinks.ConnectAsync(domain.Options.State, connection.ConnectionClosed);
                 await JoinAsync(connection.Transport, node);

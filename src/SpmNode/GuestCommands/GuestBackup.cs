@@ -1,7 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -10,7 +9,8 @@ static class GuestBackup
 {
     /// <param name="written">The backups that were just written.</param>
     /// <param name="isUnattended">No user would read a warning, so a missing archive is an error.</param>
-    public static async Task WriteAsync(NodeClient node, string folder, List<BackupManifest> written, bool isUnattended)
+    public static async Task WriteAsync(
+        WorkflowContext context, NodeClient node, string folder, List<BackupManifest> written, bool isUnattended)
     {
         var images = written.ConvertAll(manifest => manifest.Image);
         try
@@ -28,13 +28,19 @@ static class GuestBackup
         }
         catch (Refusal absent) when (absent is { IsUnknownRoute: true } or { Code: RefusalCode.Unsupported or RefusalCode.Denied })
         {
-            DefinitionVerbs.Warn(LibvirtSetup.HasHook && absent.Code == RefusalCode.Denied
-                ? ["the backup has no guest definitions, because only an admin can read them"] : []);
+            if (context.HasLibvirt && absent.Code == RefusalCode.Denied)
+            {
+                context.Warn("the backup has no guest definitions, because only an admin can read them");
+            }
         }
         catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
         {
             var problem = $"{folder} has the disks, but not their guest's definition: {failed.Message}";
-            DefinitionVerbs.Warn(isUnattended ? throw Refusal.Unavailable(problem) : problem);
+            if (isUnattended)
+            {
+                throw Refusal.Unavailable(problem);
+            }
+            context.Warn(problem);
         }
     }
 

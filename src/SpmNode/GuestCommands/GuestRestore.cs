@@ -18,18 +18,19 @@ namespace OvirtSpm.SpmNode.GuestCommands;
 /// written to.
 /// </remarks>
 /// <param name="copyName">From <c>--name</c>, or null.</param>
-sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? copyName, bool isQuiet, CancellationToken stop)
+sealed class GuestRestore(WorkflowContext context, GuestArchive archive, BackupCatalog catalog, string? copyName)
 {
     readonly string name = copyName ?? archive.Definition.Name;
     List<RestoreTarget> domains = [];
 
     IEnumerable<VolumeReply> Volumes => domains.SelectMany(domain => domain.Volumes);
 
-    public async Task<DefinitionReply> RunAsync(string url)
+    /// <param name="url">The node of the destination domain, or null to choose among the host's domains.</param>
+    public async Task<DefinitionReply> RunAsync(string? url)
     {
         PortabilityCheck.RequireName(name);
         var target = await ChooseDomainAsync(url);
-        await using var node = TokenClient.OfUser(target.Url!);
+        await using var node = context.Connect(target.Url!);
         var guest = (await node.StepAsync(new(DefinitionAction.Find, name))).Guest;
         // An interrupted run may have registered the guest without renaming its disks.
         if (guest is null || !archive.Disks.Any(disk => guest.Disks.Contains(Staged(disk, target.Volumes)?.Image)))
@@ -48,19 +49,20 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         }
         catch (Refusal failed)
         {
-            DefinitionVerbs.Warn($"the guest is not defined in this host's libvirt yet: {failed.Message}");
+            context.Warn($"the guest is not defined in this host's libvirt yet: {failed.Message}");
         }
         return guest;
     }
 
-    async Task<RestoreTarget> ChooseDomainAsync(string url)
+    async Task<RestoreTarget> ChooseDomainAsync(string? url)
     {
-        var chosen = DomainRoute.Current is { IsProvisional: true } ? null : await RestoreTarget.ReadAsync(null, url, wait: false);
-        var others = (await RestoreTarget.OthersAsync(chosen)).Where(other => other.Value is { IsLocal: false }).ToList();
+        var chosen = url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
+        var others = (await RestoreTarget.OthersAsync(context, chosen)).Where(other => other.Value is { IsLocal: false }).ToList();
         domains = [.. others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>()];
         chosen ??= domains.Find(domain => archive.Disks.Any(disk => Staged(disk, domain.Volumes) is not null));
         var original = archive.Disks.Select(disk => GuestArchives.BackupOf(disk, catalog)?.Manifest.Domain).FirstOrDefault();
-        return chosen ?? await RestoreTarget.ReadAsync(null, (await Placement.ChooseAsync([.. others.Select(other => other.Domain)],
+        return chosen ?? await RestoreTarget.ReadAsync(context, null, (await Placement.ChooseAsync(
+            context, [.. others.Select(other => other.Domain)],
             [.. others.Where(other => other.Value!.Domain.Domain == original).Select(other => other.Domain)])).Url, wait: false);
     }
 
@@ -80,7 +82,7 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         foreach (var disk in archive.Disks)
         {
             var problem = GuestArchives.BackupOf(disk, catalog) is not { } backup ? $"{disk.Checkpoint}/{disk.File} is missing"
-                : await catalog.VerifyAsync(backups[disk] = backup, stop);
+                : await catalog.VerifyAsync(backups[disk] = backup, context.Stop);
             if (problem is not null)
             {
                 throw Refusal.Damaged($"{disk.Target} cannot be restored: {problem}. Nothing was changed. Put that backup back, or select "
@@ -89,7 +91,7 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         }
         if (archive.Disks.DistinctBy(disk => disk.Checkpoint).Count() > 1)
         {
-            DefinitionVerbs.Warn("the disks were backed up at different times: "
+            context.Warn("the disks were backed up at different times: "
                 + string.Join(", ", backups.Select(one => $"{one.Key.Target} at {one.Value.Manifest.Taken:yyyy-MM-dd HH:mm:ss} UTC")));
         }
         Dictionary<string, VolumeReply> restored = [];
@@ -119,9 +121,9 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         var request = new CreateVolumeRequest(
             $"{Guid.NewGuid()}"[..^key.Length] + key, null, 0, backup.Manifest.Format == "raw" ? "raw" : "cow", StagedAliasOf(disk),
             Request: new RequestIds(0, Guid.NewGuid()).Next(), Unique: true);
-        await using var pool = target.OpenTransfer();
-        return await TerminalProgress.RunAsync($"restoring {disk.Target}", isQuiet, progress =>
-            pool.ImportAsync(request, new ImageSource(backup.File, DiskFormat.Raw, content, content.SizeBytes), progress, stop));
+        await using var pool = target.OpenTransfer(context.Connect);
+        return await context.WithBarAsync($"restoring {disk.Target}", progress =>
+            pool.ImportAsync(request, new ImageSource(backup.File, DiskFormat.Raw, content, content.SizeBytes), progress, context.Stop));
     }
 
     /// <summary>A disk without a backup stays if it still exists, unless a copy would share it with the original for writing.</summary>
@@ -142,7 +144,7 @@ sealed class GuestRestore(GuestArchive archive, BackupCatalog catalog, string? c
         var stays = exists && (disk.ReadOnly || copyName is null);
         if (!stays || !disk.ReadOnly)
         {
-            DefinitionVerbs.Warn($"{disk.Target} ({PortableXml.AliasOf(disk) ?? image ?? disk.Layers[0].Path}) is not in the backup, so "
+            context.Warn($"{disk.Target} ({PortableXml.AliasOf(disk) ?? image ?? disk.Layers[0].Path}) is not in the backup, so "
                 + (stays ? "it keeps its present content" : "the guest is restored without it"));
         }
         if (!stays)

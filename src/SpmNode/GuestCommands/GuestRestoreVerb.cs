@@ -28,8 +28,9 @@ static class GuestRestoreVerb
             var catalog = new BackupCatalog(path, PlainFile.OpenImage);
             var (file, archive) = GuestArchives.Find(path, catalog, which, moment);
             await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {file}"));
-            var restored = await new GuestRestore(archive, catalog, parsed.GetValue(name)?.Trim(), parsed.GetValue(json), stop)
-                .RunAsync(CommonOptions.UrlOf(parsed, url));
+            var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains();
+            var chosen = DomainRoute.Current is { IsProvisional: true } ? null : CommonOptions.UrlOf(parsed, url);
+            var restored = await new GuestRestore(context, archive, catalog, parsed.GetValue(name)?.Trim()).RunAsync(chosen);
             Output.Print(parsed.GetValue(json), restored, PlainText.Line($"guest '{restored.Name}' is restored and registered"));
         });
         return command.In(DomainScope.Deferred);

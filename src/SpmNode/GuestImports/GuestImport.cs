@@ -178,7 +178,8 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         await node.ImportAsync(new ImportDisksRequest(uuid, "wait", new Dictionary<string, string>()));
         var (all, domain, stored) =
             (await node.AskAsync(new ListVolumesRequest()), await ReadAsync(), await Virsh.DefinitionAsync(guest.Uuid));
-        var onHost = (await DiskCatalog.OtherDomainsAsync(node.Address)).SelectMany(other => other.Volumes).Concat(all).ToList();
+        var others = await DiskCatalog.OtherDomainsAsync(Domains.CommandContext.Create(), node.Address);
+        var onHost = others.SelectMany(other => other.Volumes).Concat(all).ToList();
         List<ImportedDisk> imported = [];
         foreach (var copy in all.Where(volume => volume.Alias?.EndsWith(suffix, StringComparison.Ordinal) == true))
         {

@@ -9,7 +9,7 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <summary>Downloads, verifies and decompresses an image into a temporary file.</summary>
 /// <param name="typed">A path or a web address.</param>
 /// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
-sealed class ImageFetch(string typed, string format, string? typedChecksum, long sizeBytes, bool quiet) : IDisposable
+sealed class ImageFetch(WorkflowContext context, string typed, string format, string? typedChecksum, long sizeBytes) : IDisposable
 {
     const string Prefix = "spm-import-";
 
@@ -73,7 +73,7 @@ sealed class ImageFetch(string typed, string format, string? typedChecksum, long
     }
 
     Task<T> WithProgressAsync<T>(string what, long length, Func<Action<long>, Task<T>> work) =>
-        TerminalProgress.RunAsync(what, quiet, progress => work(read => progress.Report(length > 0 ? (double)read / length : 0)));
+        context.WithBarAsync(what, progress => work(read => progress.Report(length > 0 ? (double)read / length : 0)));
 
     async Task<string> ReadFileAsync(string path, Checksum? checksum, CancellationToken stop)
     {

@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Creates a volume from an image. Through a node, the upload runs while the image is still being unpacked.</summary>
 /// <param name="place">The domain for an offline import; null to import through a node.</param>
-sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
+sealed class ImageImport(WorkflowContext context, DomainPlace? place, string? url, bool wait)
 {
     public async Task<VolumeReply> RunAsync(StagedImage image, CreateVolumeRequest request, CancellationToken stop)
     {
@@ -16,7 +16,7 @@ sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
             if (image.IsNeeded)
             {
                 // A pool that cannot be reached is reported at the start of the download, not after it.
-                await using var reader = place?.OpenReader() ?? TokenClient.OfUser(url!);
+                await using var reader = place?.OpenReader() ?? context.Connect(url!);
                 await reader.AskAsync(new GetDomainRequest(), null, stop);
             }
             if (place is null && await Task.WhenAny(opening, image.Arriving) != opening)
@@ -24,8 +24,8 @@ sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
                 return await UploadEarlyAsync(request, await image.Arriving, opening, stop);
             }
             var source = await opening;
-            await using var pool = place?.OpenTransfer(wait) ?? CommandPorts.OpenRemoteTransfer(url!);
-            return await TerminalProgress.RunAsync("importing", quiet, progress => pool.ImportAsync(request, source, progress, stop));
+            await using var pool = place?.OpenTransfer(wait) ?? CommandPorts.OpenRemoteTransfer(context.Connect, url!);
+            return await context.WithBarAsync("importing", progress => pool.ImportAsync(request, source, progress, stop));
         }
         catch (Refusal) when (opening.IsCompletedSuccessfully)
         {
@@ -46,12 +46,12 @@ sealed class ImageImport(DomainPlace? place, string? url, bool wait, bool quiet)
     async Task<VolumeReply> UploadEarlyAsync(
         CreateVolumeRequest request, ArrivingImage image, Task<ImageSource> opening, CancellationToken stop)
     {
-        await using var pool = CommandPorts.OpenRemoteTransfer(url!);
+        await using var pool = CommandPorts.OpenRemoteTransfer(context.Connect, url!);
         IProgress<double>? bar = null;
         var importing = pool.ImportAsync(request, image, opening, new Progress<double>(done => bar?.Report(done)), stop);
         // Only one progress bar can be shown, so the upload's bar starts after the image is unpacked.
         return await Task.WhenAny(importing, opening) == importing ? await importing
-            : await TerminalProgress.RunAsync("importing", quiet, progress =>
+            : await context.WithBarAsync("importing", progress =>
             {
                 bar = progress;
                 return importing;

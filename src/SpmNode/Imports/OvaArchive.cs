@@ -15,6 +15,8 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
 
     bool IsUnpacked => name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase);
 
+    public required Action<string> Warn { get; init; }
+
     /// <returns>The format that the descriptor declares.</returns>
     public async Task<DiskFormat> ExtractAsync(string target, long sizeBytes)
     {
@@ -91,8 +93,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         }
         if (manifest is not null && checksum is null && verifiedChunks < parts.Count)
         {
-            await Console.Error.WriteLineAsync(PlainText.Line(
-                $"spm: warning: the manifest of {name} has no SHA checksum for '{disk.File}', so the disk is not verified."));
+            Warn($"the manifest of {name} has no SHA checksum for '{disk.File}', so the disk is not verified.");
         }
         var (content, length) = (new Joined(parts.Select(part => part.Content)), parts.Sum(part => part.Content.Length));
         await new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop)

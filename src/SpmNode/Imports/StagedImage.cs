@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
@@ -10,19 +9,12 @@ namespace OvirtSpm.SpmNode.Imports;
 /// <summary>Fetches, unpacks and validates the image that a command names. No import completes before this has succeeded.</summary>
 /// <param name="typed">A path or a web address.</param>
 /// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
-sealed class StagedImage(ParseResult parsed, string typed, string format, long sizeBytes, bool quiet) : IDisposable
+/// <param name="checksum">From <c>--checksum</c>, or null.</param>
+/// <param name="wanted">From <c>--disk</c>: the member of an archive, or null.</param>
+sealed class StagedImage(WorkflowContext context, string typed, string format, long sizeBytes, string? checksum, string? wanted)
+    : IDisposable
 {
-    readonly ImageFetch fetch = new(typed, format, parsed.GetValue(ChecksumOption), sizeBytes, quiet);
-
-    public static Option<string> ChecksumOption { get; } = new("--checksum")
-    {
-        Description = "of the file as it is published: sha256:HEX, sha512:HEX, or the address or path of a list such as SHA256SUMS",
-    };
-
-    public static Option<string> DiskOption { get; } = new("--disk")
-    {
-        Description = "for an OVA, zip or tar archive with several disks: number or file name",
-    };
+    readonly ImageFetch fetch = new(context, typed, format, checksum, sizeBytes);
 
     /// <summary>False for a local file that can be read as it is.</summary>
     public bool IsNeeded => fetch.IsNeeded || format == "ova";
@@ -33,11 +25,11 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
     /// <summary>Parses a --format value. QEMU's name for VHD is 'vpc'.</summary>
     public static DiskFormat Declared(string word) => word == "vhd" ? DiskFormat.Vpc : Enum.Parse<DiskFormat>(word, ignoreCase: true);
 
-    public static void WarnOf(ImageSource source)
+    public static void WarnOf(WorkflowContext context, ImageSource source)
     {
         if (source.Doubt is { } doubt)
         {
-            Console.Error.WriteLine($"spm: warning: {doubt}");
+            context.Warn(doubt);
         }
     }
 
@@ -62,7 +54,7 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
             source.Dispose();
             throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
         }
-        WarnOf(source);
+        WarnOf(context, source);
         // The increments of earlier releases are not marked in their headers.
         if (await BackupManifest.IsIncrementAsync(typed, source.File, stop))
         {
@@ -80,18 +72,18 @@ sealed class StagedImage(ParseResult parsed, string typed, string format, long s
     /// <returns>The disk in an archive, or else the file itself.</returns>
     async Task<(string Path, DiskFormat Format)> ExtractAsync(string file, CancellationToken stop)
     {
-        var wanted = parsed.GetValue(DiskOption)?.Trim();
         using var content = fetch.MayBeCompressed ? ImageFile.Open(file) : null;
         if (format != "ova" && (content is null || !await DiskArchive.IsArchiveAsync(content)))
         {
             return wanted is null ? (file, Declared(format)) : throw Refusal.Invalid("--disk needs --format ova, or a zip or tar archive.");
         }
         var disk = fetch.Temporary("disk");
-        return (disk, await TerminalProgress.RunAsync("extracting", quiet, async progress =>
+        return (disk, await context.WithBarAsync("extracting", async progress =>
         {
             if (format == "ova")
             {
-                return await new OvaArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
+                return await new OvaArchive(file, fetch.Name, wanted, progress, stop) { Warn = context.Warn }
+                    .ExtractAsync(disk, sizeBytes);
             }
             await new DiskArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
             return Declared(format);

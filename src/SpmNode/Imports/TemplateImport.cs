@@ -1,11 +1,11 @@
 namespace OvirtSpm.SpmNode.Imports;
 
 /// <summary>Creates a template from an image that the command fetches, so that no node contacts an address on a user's behalf.</summary>
-sealed class TemplateImport(string? domain, string? url, bool quiet)
+sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string? url)
 {
     public async Task<VolumeReply> RunAsync(StagedImage image, AddTemplateRequest asked, long sizeBytes, CancellationToken stop)
     {
-        await using (var reader = domain is null ? TokenClient.OfUser(url!) : StorageKinds.Find(domain).OpenReader())
+        await using (var reader = place?.OpenReader() ?? context.Connect(url!))
         {
             var volumes = await reader.AskAsync(new ListVolumesRequest(), null, stop);
             if (Guid.TryParse(asked.Template, out var uuid) && volumes.FirstOrDefault(one => one.Volume == $"{uuid}") is { } there)
@@ -33,7 +33,7 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
         }
         var request = new CreateVolumeRequest(
             asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next());
-        var import = new ImageImport(domain is null ? null : StorageKinds.Find(domain), url, wait: false, quiet);
+        var import = new ImageImport(context, place, url, wait: false);
         var imported = await import.RunAsync(image, request, stop);
         return await CompleteAsync(
             imported, new VolumeChange.MakeTemplate { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
@@ -54,7 +54,7 @@ sealed class TemplateImport(string? domain, string? url, bool quiet)
 
     async Task<T> AskAsync<T>(IPoolRequest<T> request)
     {
-        await using var pool = domain is null ? TokenClient.OfUser(url!) : StorageKinds.Find(domain).OpenOffline(wait: false);
+        await using var pool = place?.OpenOffline(wait: false) ?? context.Connect(url!);
         return await pool.AskAsync(request, new Progress<double>());
     }
 }

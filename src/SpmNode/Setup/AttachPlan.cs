@@ -105,7 +105,7 @@ sealed class AttachPlan(
 
     static void Check(AttachChoice choice, HostDomains host)
     {
-        var problem = !HostDomains.IsName(choice.Name) || choice.Name is "node" or HostDomains.First
+        var problem = !HostDomains.IsName(choice.Name) || choice.Name is "node" or DomainSet.First
             ? $"'{choice.Name}' cannot name a domain: use up to 32 letters, digits, '-' and '_'; 'main' and 'node' are reserved."
             : choice.Location is null == choice.Config is null ? "specify either the domain's location with --domain, or --config."
             : choice is { Config: not null } and ({ Creates: true } or { Port: not null }) ? "--config excludes --create and --port."
@@ -186,7 +186,7 @@ sealed class AttachPlan(
             return;
         }
         var (listen, state) = (IPEndPoint.Parse(options.Listen), options.State);
-        var states = host.Home.Name == HostDomains.First ? Path.Combine(state, "domains") : Path.GetDirectoryName(state)!;
+        var states = host.Home.Name == DomainSet.First ? Path.Combine(state, "domains") : Path.GetDirectoryName(state)!;
         options.State = isLocal && states == SocketPlace.AttachedStates
             ? HostDomain.LocalStateOf(choice.Name) : Path.Combine(states, choice.Name);
         (options.HostId, options.RunDirectory, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds) = (0, null, null, null);
@@ -210,7 +210,7 @@ sealed class AttachPlan(
         var settings = Keys(options).Where(key => !JsonNode.DeepEquals(key.Value, defaults[key.Key])).ToDictionary();
         var text = JsonSerializer.Serialize(settings, new JsonSerializerOptions(WireJson.Options) { WriteIndented = true }) + "\n";
         Directory.CreateDirectory(HostDomains.Attached);
-        if (added.UnitFile is { } link && new FileInfo(link) is var former && former.LinkTarget != File)
+        if (HostDomains.UnitFileOf(added) is { } link && new FileInfo(link) is var former && former.LinkTarget != File)
         {
             if (former.Exists)
             {

@@ -25,7 +25,7 @@ static class AttachVerb
         {
             using var alone = HostServices.Lock();
             var plan = await AttachPlan.CreateAsync(new AttachChoice(
-                HostDomains.Normalize(parsed.GetValue(name)!), parsed.GetValue(lun), parsed.GetValue(sectorSize), parsed.GetValue(devices)!,
+                DomainSet.Normalize(parsed.GetValue(name)!), parsed.GetValue(lun), parsed.GetValue(sectorSize), parsed.GetValue(devices)!,
                 parsed.GetValue(create), parsed.GetValue(kind), parsed.GetValue(config), parsed.GetValue(port), parsed.GetValue(watchdog)));
             var asJson = parsed.GetValue(json);
             if (!asJson)

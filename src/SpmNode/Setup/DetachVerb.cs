@@ -32,13 +32,13 @@ static class DetachVerb
     static HostDomain? SuccessorOf(HostDomain domain, string? named, HostDomains host) =>
         host.All.Count == 1 ? throw Refusal.Conflict($"'{domain.Name}' is the only domain of this host. Disable {domain.Unit} instead.")
         : domain != host.Home ? named is null ? null : throw Refusal.Invalid($"'{domain.Name}' is not the home domain. Omit --home.")
-        : named is not null && host.Get(named) is { SharedAddress: not null, UnitFile: null } next && next != domain ? next
+        : named is not null && host.Get(named) is { SharedAddress: not null, IsLocal: false } next && next != domain ? next
         : throw Refusal.Conflict($"'{domain.Name}' is the home domain, which has the access tokens. Name its successor with --home: "
             + "a shared domain without a port of its own. Create the new tokens first, with 'spm access add --domain'.");
 
     static async Task RefuseInUseAsync(HostDomain domain, bool force)
     {
-        var (_, status, failure) = (await DomainQuery.AskAsync([new DomainNode(domain.Name, domain.Url)], node => node.StatusAsync()))[0];
+        var (_, status, failure) = await DomainQuery.AskOneAsync(TokenClient.OfUser, domain.Url, node => node.StatusAsync());
         if (status is { Active: [var first, ..] active })
         {
             throw Refusal.Conflict($"domain '{domain.Name}' has active volumes on this host ({active.Count}, such as {first.Volume}). "
@@ -60,7 +60,7 @@ static class DetachVerb
             var name = Encoding.UTF8.GetBytes($"{successor.Name}\n");
             FileReplacement.Write(HostDomains.HomeFile, name, FileReplacement.Readable, replace: true);
         }
-        if (domain.UnitFile is { } link && new FileInfo(link).LinkTarget is not null)
+        if (HostDomains.UnitFileOf(domain) is { } link && new FileInfo(link).LinkTarget is not null)
         {
             File.Delete(link);
         }

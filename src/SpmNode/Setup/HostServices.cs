@@ -9,7 +9,7 @@ sealed class HostServices
 {
     public const string Gateway = "spm-gateway";
 
-    public bool HasUnits { get; } = HostDomains.FileOf(HostDomains.First) == NodeSettings.DefaultFile && NodeUnit.Exists(Gateway);
+    public bool HasUnits { get; } = HostDomains.FileOf(DomainSet.First) == NodeSettings.DefaultFile && NodeUnit.Exists(Gateway);
 
     /// <summary>What is left for the user to do.</summary>
     public List<string> Steps { get; } = [];

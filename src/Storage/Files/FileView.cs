@@ -26,12 +26,12 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     /// <exception cref="Refusal">The reference is unknown or ambiguous.</exception>
     public VolumeInfo Find(string reference) => VolumeLookup.Find(reference, volumes);
 
-    public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) => VolumeDescription.Describe(
+    public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<ActiveHost> users) => VolumeDescription.Describe(
         volume, disks, parents.Contains(volume.Uuid), volume.Slot is { } slot ? FileSpaceRules.MaxBytes(slot) : volume.AllocatedBytes,
-        activeOn);
+        users);
 
     /// <param name="controlArea">Provides the host names. If null, no users are reported.</param>
-    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(IShare share, IControlArea? controlArea)
+    public static async Task<Func<VolumeInfo, IReadOnlyList<ActiveHost>>> UsersAsync(IShare share, IControlArea? controlArea)
     {
         var users = (await new VolumeUses(share).AllAsync()).ToLookup(user => user.Volume);
         if (users.Count == 0 || controlArea is null)
@@ -41,8 +41,13 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
         var records = await new HostRecordStore(controlArea).ReadAllAsync();
         return volume => [.. users[volume.Uuid].Select(user =>
         {
-            var name = user.HostId >= 1 && user.HostId <= records.Length && records[user.HostId - 1].Newest is { } record ? $"{record.Name} (host id {user.HostId})" : $"host id {user.HostId}";
-            return user.Use switch { VolumeUse.Read => name + ", read-only", VolumeUse.Work => name + ", being prepared", _ => name };
+            var name = records.ElementAtOrDefault(user.HostId - 1)?.Newest?.Name;
+            return new ActiveHost(name, user.HostId, user.Use switch
+            {
+                VolumeUse.Read => ActiveHost.Read,
+                VolumeUse.Work => ActiveHost.Prepare,
+                _ => ActiveHost.Write,
+            });
         })];
     }
 }

@@ -84,7 +84,7 @@ sealed class ShareReader(IShare share) : IStoragePool
         return ValueTask.CompletedTask;
     }
 
-    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<string>> Users)> ReadViewAsync(
+    static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<ActiveHost>> Users)> ReadViewAsync(
         FileStorage storage, Func<Task<FileDomain>> pool)
     {
         var controlArea = storage.Settings is null ? null : await pool();

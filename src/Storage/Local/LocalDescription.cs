@@ -13,7 +13,8 @@ static class LocalDescription
     public static VolumeReply Describe(StoredVolume volume, Guid domain, string host, Func<string, string> shown)
     {
         var notes = volume.Notes;
-        string[] users = volume.Use switch { VolumeUse.None => [], VolumeUse.Read => [$"{host}, read-only"], _ => [host] };
+        var use = volume.Use == VolumeUse.Read ? ActiveHost.Read : ActiveHost.Write;
+        ActiveHost[] users = volume.Use == VolumeUse.None ? [] : [new(host, null, use)];
         var (info, maximumBytes) = (InfoOf(volume, domain), notes.SizeBytes == 0 ? volume.AllocatedBytes : notes.SizeBytes);
         return VolumeDescription.Describe(info, DiskMap.Of([info]), hasChildren: false, maximumBytes, users) with
         {

@@ -141,7 +141,7 @@ sealed class LivePool(NodeCluster cluster, TestNode[] nodes, LiveMachine guest) 
     public async Task<int> WritesInAsync(params IEnumerable<string> volumes)
     {
         List<string> files = [];
-        await using var transfer = CommandPorts.OpenRemoteTransfer(nodes[0].Url);
+        await using var transfer = CommandPorts.OpenRemoteTransfer(TokenClient.OfUser, nodes[0].Url);
         foreach (var volume in volumes)
         {
             files.Add(cluster.Run.At($"{Guid.NewGuid()}.raw"));

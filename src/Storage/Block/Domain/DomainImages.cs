@@ -3,7 +3,7 @@ using OvirtSpm.Formats.Qcow2;
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>Reads the images of a domain's cow volumes straight from the LUN, several at a time.</summary>
-sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string>> users)
+sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<ActiveHost>> users)
 {
     /// <summary>The number of images that are read concurrently, which matches the data lane's thread count.</summary>
     const int Concurrency = 8;
@@ -33,7 +33,7 @@ sealed class DomainImages(DomainView view, Func<VolumeInfo, IReadOnlyList<string
 
     async Task<VolumeEnd> EndAsync(VolumeInfo volume)
     {
-        var activeOn = users(volume);
+        var activeOn = users(volume).Select(user => user.Describe(withHostId: true)).ToList();
         var blank = new VolumeEnd(volume.Name, volume.Alias, EndOffset: null, volume.AllocatedBytes, Reads: 0, Dirty: false, Method: null,
             activeOn, Problem: null);
         if (volume.Slot is null || volume.Tags.Initializing || volume.Tags.Removal != RemovalMark.None)

@@ -64,7 +64,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         VolumeResolution.Ambiguous several => throw Refusal.Invalid(several.Text + "."),
         VolumeResolution.Unknown when SpecialVolumes.IsSpecial(reference.Trim()) => throw Refusal.Conflict(
             $"'{reference.Trim()}' is a special volume of the domain ({SpecialVolumes.InCreationOrder.First(s => s.Name == reference.Trim()).Purpose}), not a virtual disk, and cannot be changed. 'spm volume list' shows the disks."),
-        VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + "."),
+        VolumeResolution.Unknown unknown => throw Refusal.NotFound(unknown.Text + ".").Because(GetVolumeRequest.NoMatch),
         _ => throw new InvalidOperationException("a closed set of resolutions"),
     };
 
@@ -103,9 +103,8 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         Group.Find(volume.Name) is { IsLinear: true } lv && Domain.Devices.Missing(Group, lv) is null
             ? new VolumeImage(Domain.Devices.Table(Group, lv)) : null;
 
-    /// <param name="activeOn">The display names of the hosts that have the volume active.</param>
-    public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<string> activeOn) =>
-        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), activeOn)
+    public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<ActiveHost> users) =>
+        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), users)
             with { VirtualSizeBytes = VirtualBytes(volume) };
 
     /// <summary>The size that a guest sees; 0 if the slot is invalid.</summary>

@@ -24,7 +24,7 @@ static class LunDisk
             : await HashAsync(view.ImageOf(chain[0])!.ReadAsync, layers[0].SizeBytes, stop);
         var places = chain.Zip(layers, (volume, layer) => $"{StoredDisk.StampOf(volume)} {string.Join(' ', layer.Segments)}");
         return new StoredDisk(view.Domain, layers, string.Join('\n', places.Append(content)))
-            { ActiveOn = users, Warning = rescue.Warning };
+            { ActiveOn = [.. users.Select(user => user.Describe(withHostId: true))], Warning = rescue.Warning };
     }
 
     static async Task<string> HashAsync(Func<long, Memory<byte>, ValueTask> read, long length, CancellationToken stop)

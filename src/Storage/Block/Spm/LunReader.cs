@@ -164,26 +164,23 @@ sealed class LunReader(ILun lun) : IStoragePool
         return ValueTask.CompletedTask;
     }
 
-    public static async Task<Func<VolumeInfo, IReadOnlyList<string>>> UsersAsync(StorageDomain domain)
+    public static async Task<Func<VolumeInfo, IReadOnlyList<ActiveHost>>> UsersAsync(StorageDomain domain)
     {
         if (domain is not PoolDomain pool)
         {
             // R11: oVirt hosts write no activation maps, so any host in the domain may have any volume active.
-            var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => $"{holder.Name}, possibly").ToList();
+            var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => new ActiveHost(holder.Name, null, ActiveHost.Possible)).ToList();
             return _ => hosts;
         }
         var table = await ActivationMaps.ReadAllAsync(pool);
         var records = await new HostRecordStore(pool).ReadAllAsync();
         return volume => volume.Tags.Slot is not { } slot ? [] : [.. table.UsersOf(slot).Select(user =>
-        {
-            var name = records[user.Host - 1].Newest is { } record ? $"{record.Name} (host id {user.Host})" : $"host id {user.Host}";
-            return user.Use switch
+            new ActiveHost(records[user.Host - 1].Newest?.Name, user.Host, user.Use switch
             {
-                SlotUse.ReadWrite => name,
-                SlotUse.ReadOnly => name + ", read-only",
-                SlotUse.Working => name + ", being prepared",
-                _ => name + ", activation map unreadable: counts as in use",
-            };
-        })];
+                SlotUse.ReadWrite => ActiveHost.Write,
+                SlotUse.ReadOnly => ActiveHost.Read,
+                SlotUse.Working => ActiveHost.Prepare,
+                _ => ActiveHost.Unreadable,
+            }))];
     }
 }

@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Disks;
+namespace OvirtSpm.SpmNode.Context;
 
 /// <summary>Collects the progress and the details of a disk operation, for a node's task or for a terminal.</summary>
 /// <param name="onChange">Receives the details before and after each change.</param>

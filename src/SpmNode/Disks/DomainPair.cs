@@ -1,33 +1,34 @@
 using OvirtSpm.Node.Offline;
-using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Disks;
-using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps;
 
-namespace OvirtSpm.SpmNode.Domains;
+namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Moves and copies volumes from one domain to another, through their nodes.</summary>
 /// <param name="from">The address of a node of the source domain.</param>
-sealed class DomainPair(string from, string to, DiskProgress progress, CancellationToken stop)
+sealed class DomainPair(WorkflowContext context, string from, string to)
 {
     static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(20);
+
+    /// <summary>False for a move into another pool, whose hosts have no definitions with the disk.</summary>
+    public bool UpdatesLibvirt { get; init; } = true;
 
     /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
-        if (await DefinitionMove.TryRunAsync(from, to, volume) is { } definition)
+        if (await DefinitionMove.TryRunAsync(context.Connect, from, to, volume) is { } definition)
         {
             return definition;
         }
         await RequireProtectionAsync(volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
-        var moved = await AcrossFailoversAsync(async () =>
+        var moved = await AcrossFailoversAsync(() => RunningGuest.ChooseAsync(context, from, work,
+            live: async running => RunningGuest.ResultOf(await running.FollowAsync()),
+            stopped: _ => FetchAsync(new ArrivalRequest("", volume))));
+        if (UpdatesLibvirt)
         {
-            await using var running = await RunningGuest.TryBeginAsync(from, work);
-            return running is null ? await FetchAsync(new ArrivalRequest("", volume))
-                : RunningGuest.ResultOf(await running.FollowAsync(_ => false, progress, stop));
-        });
-        await (DomainRoute.Current is null ? Task.CompletedTask : RelinkAsync(moved));
+            await RelinkAsync(moved);
+        }
         return moved;
     }
 
@@ -35,13 +36,13 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
     public async Task RefuseNamesakeAsync(string disk, string targetName)
     {
         // The move itself reports an unknown disk or a domain that does not answer.
-        var found = await DomainQuery.AskAsync([new DomainNode("", from)], node => node.AskAsync(new GetVolumeRequest(disk)));
-        if (found is not [{ Value: { Alias: { } name } top }])
+        var found = await DomainQuery.AskOneAsync(context.Connect, from, node => node.AskAsync(new GetVolumeRequest(disk)));
+        if (found.Value is not { Alias: { } name } top)
         {
             return;
         }
-        var there = await DomainQuery.AskAsync([new DomainNode("", to)], node => node.AskAsync(new ListVolumesRequest()));
-        if (there[0].Value?.Any(other => other.Alias == name && other.Image != top.Image) == true)
+        var there = await DomainQuery.AskOneAsync(context.Connect, to, node => node.AskAsync(new ListVolumesRequest()));
+        if (there.Value?.Any(other => other.Alias == name && other.Image != top.Image) == true)
         {
             throw Refusal.Conflict($"disk '{name}' was not moved: a disk with that name already exists in domain '{targetName}'. "
                 + "Rename one of them with 'spm disk rename'.").Because(UniqueNames.InUse);
@@ -53,25 +54,25 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
 
     public async Task<VolumeReply> CopyAsync(CreateVolumeRequest request)
     {
-        await using var source = CommandPorts.OpenRemoteTransfer(from);
-        await using var target = CommandPorts.OpenRemoteTransfer(to);
-        return await source.CopyAsync(request, target, progress, stop);
+        await using var source = CommandPorts.OpenRemoteTransfer(context.Connect, from);
+        await using var target = CommandPorts.OpenRemoteTransfer(context.Connect, to);
+        return await source.CopyAsync(request, target, context.Progress, context.Stop);
     }
 
     /// <summary>Updates libvirt's definitions on all hosts of the target domain. The volume has moved even if that fails.</summary>
     public async Task RelinkAsync(VolumeReply moved)
     {
-        await using var target = TokenClient.OfUser(to);
+        await using var target = context.Connect(to);
         await Task.WhenAll((await target.HostsAsync()).Where(host => host is { Kind: "node", Url.Length: > 0 }).Select(async host =>
         {
             try
             {
-                await using var there = TokenClient.OfUser(to, HostTimeout);
+                await using var there = context.Connect(to, HostTimeout);
                 await (await there.OnAsync($"{host.HostId}")).FollowMoveAsync(new MovedDiskRequest(moved.Volume));
             }
             catch (Refusal failed)
             {
-                progress.Note($"warning: if a libvirt guest on '{host.Name}' has the disk "
+                context.Warn($"if a libvirt guest on '{host.Name}' has the disk "
                     + $"{moved.Alias ?? moved.Volume}, run 'spm guest attach' there: {failed.Message}");
             }
         }));
@@ -80,26 +81,26 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
     async Task RequireProtectionAsync(string volume)
     {
         // The move itself reports an unknown volume, or completes an interrupted attempt.
-        await using var source = TokenClient.OfUser(from);
-        if (await DomainQuery.AskAsync([source], (node, _) => node.AskAsync(new GetVolumeRequest(volume)), Timeout.InfiniteTimeSpan)
-            is [{ Value.Protected: true }])
+        var found = await DomainQuery.AskOneAsync(
+            context.Connect, from, node => node.AskAsync(new GetVolumeRequest(volume)), Timeout.InfiniteTimeSpan);
+        if (found.Value?.Protected == true)
         {
-            await using var target = TokenClient.OfUser(to);
+            await using var target = context.Connect(to);
             Releases.RequireProtection(await target.HostsAsync(), "the protected disk was not moved");
         }
     }
 
     async Task<VolumeReply> AcrossFailoversAsync(Func<Task<VolumeReply>> attempt)
     {
-        await using var source = TokenClient.OfUser(from);
-        await using var target = TokenClient.OfUser(to);
-        return await new FailoverWait([source, target], progress, stop).RunAsync(attempt);
+        await using var source = context.Connect(from);
+        await using var target = context.Connect(to);
+        return await new FailoverWait([source, target], context.Progress, context.Stop).RunAsync(attempt);
     }
 
     async Task<VolumeReply> FetchAsync(ArrivalRequest request)
     {
-        await using var source = TokenClient.OfUser(from);
-        await using var target = TokenClient.OfUser(to);
+        await using var source = context.Connect(from);
+        await using var target = context.Connect(to);
         var status = await source.StatusAsync();
         if (LocalDomain.Is(status.Kind))
         {
@@ -109,28 +110,32 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
         var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
         try
         {
-            return await DomainTransfer.RunAsync(source, target, request with { From = spm, Request = id }, progress, stop, isPrivate);
+            return await DomainTransfer.RunAsync(
+                source, target, request with { From = spm, Request = id }, context.Progress, context.Stop, isPrivate);
         }
-        catch (Refusal refused) when (DomainRoute.Current is not null && refused.Reason is null
+        catch (Refusal refused) when (context.Domains.All is not [] && refused.Reason is null
             && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
         {
-            throw await OlderSpmAsync() is not { } older ? refused : new Refusal(refused.Code,
+            if ((await EarlierSpmAtAsync(from) ?? await EarlierSpmAtAsync(to)) is not { } older)
+            {
+                throw;
+            }
+            throw new Refusal(refused.Code,
                 $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
         }
     }
 
-    async Task<string?> OlderSpmAsync() =>
-        (await DomainQuery.AskAsync([new DomainNode("", from), new DomainNode("", to)], EarlierSpm.FindAsync))
-            .Select(answer => answer.Value).FirstOrDefault(name => name is not null);
+    async Task<string?> EarlierSpmAtAsync(string url) =>
+        (await DomainQuery.AskOneAsync(context.Connect, url, node => EarlierSpm.FindAsync(context.Connect, node))).Value;
 
     /// <summary>A live move needs the target domain's node on the guest's host, which need not be this one.</summary>
     async Task<string> TargetAtGuestAsync(string volume)
     {
-        if (DomainRoute.Current?.NameAt(to) is not { } name)
+        if (context.Domains.NameAt(to) is not { } name)
         {
             return to;
         }
-        await using var source = TokenClient.OfUser(from);
+        await using var source = context.Connect(from);
         int? writer;
         try
         {
@@ -145,7 +150,7 @@ sealed class DomainPair(string from, string to, DiskProgress progress, Cancellat
         {
             return to;
         }
-        await using var target = TokenClient.OfUser(to);
+        await using var target = context.Connect(to);
         return (await target.HostsAsync()).FirstOrDefault(host => host.Name == hostName && host.State != "free")?.Url
             ?? throw Refusal.Conflict($"the disk is in use on '{hostName}', which has no node of domain '{name}'. Attach it there.");
     }

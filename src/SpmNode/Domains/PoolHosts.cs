@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Disks;
+namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Queries several hosts of a domain at once, through one node.</summary>
 static class PoolHosts
@@ -9,7 +9,8 @@ static class PoolHosts
 
     /// <param name="hosts">Names or host ids.</param>
     public static async Task<List<T>> CollectAsync<T>(
-        NodeClient node, IEnumerable<string> hosts, Func<NodeClient, Task<IReadOnlyList<T>>> ask, Action<string, Refusal>? onFailure = null)
+        ConnectNode connect, string url, IEnumerable<string> hosts, Func<NodeClient, Task<IReadOnlyList<T>>> ask,
+        Action<string, Refusal>? onFailure = null)
     {
         List<T> items = [];
         foreach (var (host, answer) in hosts.Distinct().Select(host => (host, AskAsync(host))).ToList())
@@ -27,12 +28,16 @@ static class PoolHosts
 
         async Task<IReadOnlyList<T>> AskAsync(string host)
         {
-            await using var there = TokenClient.OfUser(node.Address, HostTimeout);
+            await using var there = connect(url, HostTimeout);
             return await ask(await there.OnAsync(host is "0" ? null : host));
         }
     }
 
     /// <summary>The tasks of every host that responds and knows the route.</summary>
-    public static async Task<List<TaskReply>> TasksAsync(NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask) =>
-        await CollectAsync(node, (await node.HostsAsync()).Where(MayAnswer).Select(host => $"{host.HostId}"), ask);
+    public static async Task<List<TaskReply>> TasksAsync(
+        ConnectNode connect, NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask)
+    {
+        var hosts = (await node.HostsAsync()).Where(MayAnswer).Select(host => $"{host.HostId}");
+        return await CollectAsync(connect, node.Address, hosts, ask);
+    }
 }

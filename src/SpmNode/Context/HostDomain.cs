@@ -1,4 +1,4 @@
-namespace OvirtSpm.SpmNode.Domains;
+namespace OvirtSpm.SpmNode.Context;
 
 /// <summary>A domain that this host has settings for.</summary>
 /// <param name="File">The path of its node's settings file.</param>
@@ -12,11 +12,15 @@ sealed record HostDomain(string Name, string File, NodeOptions Options, string? 
 
     public bool IsRunning => LocalSocket.Answers(SocketPlace.OfApi(Options.State));
 
-    public string Unit => Name == HostDomains.First ? "spm-node"
-        : Options.State == LocalStateOf(Name) ? $"spm-local@{Name}" : $"spm-node@{Name}";
+    /// <summary>The domain is on local storage, and <c>spm-local@.service</c> runs its node.</summary>
+    public bool IsLocal => Options.State == LocalStateOf(Name);
 
-    /// <summary>The link through which <c>spm-local@.service</c> finds the settings; null for other units.</summary>
-    public string? UnitFile => Options.State == LocalStateOf(Name) ? Path.Combine(HostDomains.Folder, $"{Name}.json") : null;
+    public string Unit => Name switch
+    {
+        DomainSet.First => "spm-node",
+        _ when IsLocal => $"spm-local@{Name}",
+        _ => $"spm-node@{Name}",
+    };
 
     /// <summary>The state directory, which must match <c>spm-local@.service</c>.</summary>
     public static string LocalStateOf(string name) => $"{NodeOptions.DefaultState}-{name}";

@@ -1,18 +1,18 @@
-namespace OvirtSpm.SpmNode.GuestCommands;
+namespace OvirtSpm.SpmNode.Disks;
 
 /// <summary>Moves a guest volume to another domain. H9: its record passes through this command, with an admin's rights.</summary>
 /// <remarks>The source is frozen before the copy is written, so at most one of them can start the guest.</remarks>
 static class DefinitionMove
 {
     /// <returns>The new volume; null if the reference does not name a guest volume.</returns>
-    public static async Task<VolumeReply?> TryRunAsync(string from, string to, string reference)
+    public static async Task<VolumeReply?> TryRunAsync(ConnectNode connect, string from, string to, string reference)
     {
-        await using var source = TokenClient.OfUser(from);
+        await using var source = connect(from);
         if (await GuestOfAsync(source, reference) is not { } guest)
         {
             return null;
         }
-        await using var target = TokenClient.OfUser(to);
+        await using var target = connect(to);
         var domain = (await target.StatusAsync()).Domain;
         if ((await source.StatusAsync()).Domain == domain)
         {
@@ -39,8 +39,10 @@ static class DefinitionMove
         }
         catch (Refusal refused) when (refused.TransportError is null)
         {
-            var hasNoCopy = (await target.StepAsync(Step(DefinitionAction.Find))).Guest is null;
-            await (hasNoCopy ? source.StepAsync(Step(DefinitionAction.Stay)) : Task.CompletedTask);
+            if ((await target.StepAsync(Step(DefinitionAction.Find))).Guest is null)
+            {
+                await source.StepAsync(Step(DefinitionAction.Stay));
+            }
             throw;
         }
         await source.StepAsync(Step(DefinitionAction.Drop));

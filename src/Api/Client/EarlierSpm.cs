@@ -1,6 +1,4 @@
-using OvirtSpm.Api.Client;
-
-namespace OvirtSpm.Terminal;
+namespace OvirtSpm.Api.Client;
 
 /// <summary>Reports that the SPM's release is too old for a request.</summary>
 static class EarlierSpm
@@ -23,18 +21,18 @@ static class EarlierSpm
     /// <summary>
     /// Fails if the SPM runs an earlier release. Used by commands of which such a release would perform only the first step.
     /// </summary>
-    public static async Task RefuseAsync(NodeClient node, string lacks)
+    public static async Task RefuseAsync(ConnectNode connect, NodeClient node, string lacks)
     {
-        if (await FindAsync(node) is not null)
+        if (await FindAsync(connect, node) is not null)
         {
             throw await RefusalAsync(node, lacks);
         }
     }
 
     /// <returns>The name of the node's SPM if that runs an earlier release, which reports no domain state; otherwise null.</returns>
-    public static async Task<string?> FindAsync(NodeClient node)
+    public static async Task<string?> FindAsync(ConnectNode connect, NodeClient node)
     {
-        await using var spm = await TokenClient.OfUser(node.Address).OnAsync((await node.StatusAsync()).LeaderId?.ToString());
+        await using var spm = await connect(node.Address).OnAsync((await node.StatusAsync()).LeaderId?.ToString());
         return await spm.StatusAsync() is { Space.State: null } status ? status.Name : null;
     }
 

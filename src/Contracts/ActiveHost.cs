@@ -1,0 +1,56 @@
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Contracts;
+
+/// <summary>A host that has a volume active.</summary>
+/// <param name="Name">Null if the host's record cannot be read.</param>
+/// <param name="HostId">Null on local storage, and for an oVirt host.</param>
+/// <param name="Use">
+/// <c>write</c>, <c>read</c> or <c>prepare</c>; <c>unreadable</c> if the host's activation map is damaged; or <c>possible</c> for an oVirt
+/// host, which records no activations.
+/// </param>
+public sealed partial record ActiveHost(string? Name, int? HostId, string Use)
+{
+    public const string Write = "write", Read = "read", Prepare = "prepare", Unreadable = "unreadable", Possible = "possible";
+
+    /// <summary>What follows the host in <see cref="VolumeReply.ActiveOn"/>. All releases write the same words.</summary>
+    static readonly Dictionary<string, string> suffixes = new()
+    {
+        [Write] = "",
+        [Read] = ", read-only",
+        [Prepare] = ", being prepared",
+        [Unreadable] = ", activation map unreadable: counts as in use",
+        [Possible] = ", possibly",
+    };
+
+    /// <summary>The name or host id by which a request is directed to the host.</summary>
+    internal string Host => Name ?? $"{HostId}";
+
+    public static IReadOnlyList<ActiveHost> Of(VolumeReply volume) => volume.ActiveHosts ?? [.. volume.ActiveOn.Select(OfEarlierRelease)];
+
+    /// <param name="withHostId">A host without a name always shows its id.</param>
+    public string Describe(bool withHostId)
+    {
+        var suffix = suffixes.GetValueOrDefault(Use, $", {Use}");
+        if (Name is null)
+        {
+            return $"host id {HostId}{suffix}";
+        }
+        return withHostId && HostId is not null ? $"{Name} (host id {HostId}){suffix}" : Name + suffix;
+    }
+
+    /// <summary>A node before version 1.2.0 sends only the text.</summary>
+    static ActiveHost OfEarlierRelease(string text)
+    {
+        var (use, suffix) = suffixes.Last(one => text.EndsWith(one.Value, StringComparison.Ordinal));
+        var host = text[..^suffix.Length];
+        if (NumberedHost().Match(host) is not { Success: true, Groups: var parts })
+        {
+            return new(host, null, use);
+        }
+        return new(parts["name"].Success ? parts["name"].Value : null, int.Parse(parts["id"].Value), use);
+    }
+
+    [GeneratedRegex(@"\A(?:(?<name>.*) \(host id (?<id>[0-9]{1,4})\)|host id (?<id>[0-9]{1,4}))\z")]
+    private static partial Regex NumberedHost();
+}

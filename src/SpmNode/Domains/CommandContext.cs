@@ -1,0 +1,52 @@
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>Connects an operation to the running command: its user, its domains and its terminal.</summary>
+static class CommandContext
+{
+    /// <summary>The terminal has closed. Unlike an interrupt, this does not cancel a task that a node completes by itself.</summary>
+    public static bool HasHungUp { get; set; }
+
+    /// <summary>For an operation that shows no progress bar, or one for each of its parts.</summary>
+    public static WorkflowContext Create(bool asJson = false, CancellationToken stop = default) => new(TokenClient.OfUser)
+    {
+        Domains = DomainRoute.Current ?? new DomainSet([]),
+        Progress = Print(null, asJson),
+        Stop = stop,
+        HasHungUp = () => HasHungUp,
+        ShowBar = (label, act) => TerminalProgress.RunAsync(label, asJson, async bar =>
+        {
+            await act(bar);
+            return true;
+        }),
+    };
+
+    /// <summary>Runs an operation under one progress bar.</summary>
+    public static Task<T> RunAsync<T>(string label, bool asJson, CancellationToken stop, Func<WorkflowContext, Task<T>> act) =>
+        TerminalProgress.RunAsync(label, asJson, bar => act(Create(asJson, stop) with { Progress = Print(bar, asJson), ShowBar = null }));
+
+    /// <summary>Adds the host's domain to the context of a command that was not routed, because the host has only one.</summary>
+    public static WorkflowContext WithHostDomains(this WorkflowContext context) =>
+        context with { Domains = DomainRoute.Current ?? DomainRoute.Of(HostDomains.Read()) };
+
+    public static void Note(string text) => Console.Error.WriteLine($"spm: {PlainText.Line(text)}");
+
+    public static string Describe(DrainedDisk disk) =>
+        $"{disk.Alias ?? disk.Volume}: {(disk.Error is null ? $"moved to {disk.To}" : $"not moved: {disk.Error}")}";
+
+    /// <summary>Prints notes and drained disks as they come.</summary>
+    static DiskProgress Print(IProgress<double>? bar, bool asJson) => new(bar, (before, now) =>
+    {
+        foreach (var note in now.Notes.Skip(before.Notes.Count))
+        {
+            Note(note);
+        }
+        if (asJson || now.Moves is null)
+        {
+            return;
+        }
+        foreach (var disk in now.Moves.Skip(before.Moves?.Count ?? 0))
+        {
+            Console.Out.WriteLine(PlainText.Line(Describe(disk)));
+        }
+    });
+}
