@@ -1,7 +1,7 @@
 using System.Formats.Tar;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Guests.Tests;
 

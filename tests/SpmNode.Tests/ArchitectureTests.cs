@@ -15,7 +15,7 @@ public partial class ArchitectureTests
     static readonly string[][] Projects =
     [
         Libraries, ["Contracts"], ["Coordination"], ["VolumeOps"], ["DataPath", "Api"], ["Linux"], ["Qemu", "Guests"], ["Node"],
-        ["Terminal", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
+        ["Terminal", "Workflows", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
     ];
 
     static readonly string Root = Clone.Root;
@@ -27,6 +27,7 @@ public partial class ArchitectureTests
         "src/Storage/Block/Activation/Mapped/", "src/Storage/Block/Hosting/", "src/Storage/Block/Kernel/", "src/Storage/Block/Setup/",
         "src/Storage/Files/DirectoryKind.cs", "src/Storage/Files/Hosting/", "src/Storage/Files/Kernel/", "src/Storage/Local/Hosting/",
         "src/Storage/Local/Kernel/", "src/Storage/Btrfs/", "src/Storage/LvmThin/",
+        "src/Workflows/Backups/", "src/Workflows/Imports/",
     ];
 
     /// The messages between hosts and the event log; everything else reaches them through a port.

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Guests;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;

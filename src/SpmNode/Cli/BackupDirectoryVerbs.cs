@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Guests.Backups;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Cli;
 

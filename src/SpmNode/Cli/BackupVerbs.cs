@@ -1,10 +1,10 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Backups;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.Workflows.Backups;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 

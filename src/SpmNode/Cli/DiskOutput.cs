@@ -1,5 +1,5 @@
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 using static OvirtSpm.SpmNode.Cli.DiskCall;
 
 namespace OvirtSpm.SpmNode.Cli;

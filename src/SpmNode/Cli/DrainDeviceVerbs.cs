@@ -1,6 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,4 +1,5 @@
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Imports;
+using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.SpmNode.Cli;
 

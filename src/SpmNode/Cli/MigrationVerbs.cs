@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 

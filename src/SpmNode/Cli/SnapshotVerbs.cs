@@ -1,7 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 

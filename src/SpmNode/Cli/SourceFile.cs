@@ -1,6 +1,6 @@
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Cli;
 

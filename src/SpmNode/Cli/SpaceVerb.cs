@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 

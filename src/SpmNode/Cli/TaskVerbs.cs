@@ -1,6 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.Imports;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.SpmNode.Cli;
 

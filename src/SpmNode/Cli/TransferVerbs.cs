@@ -2,12 +2,13 @@ using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.Imports;
 using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.Workflows.Backups;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Imports;
 
-using static OvirtSpm.SpmNode.Imports.StagedImage;
+using static OvirtSpm.Workflows.Imports.StagedImage;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -10,9 +10,9 @@ using OvirtSpm.Linux;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
-using OvirtSpm.SpmNode.Disks;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Gateway;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Composition;
 

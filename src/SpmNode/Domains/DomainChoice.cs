@@ -1,3 +1,5 @@
+using OvirtSpm.Workflows.Domains;
+
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Chooses a command's domain: the one that has the named volume, guest or task, or the best one for a new volume.</summary>

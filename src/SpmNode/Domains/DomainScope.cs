@@ -13,7 +13,7 @@ abstract record DomainScope
 
     public static readonly DomainScope Home = new Fixed(nameof(Home));
 
-    /// <summary>The command chooses among <see cref="DomainRoute.All"/> after it has read its input.</summary>
+    /// <summary>The command chooses among <see cref="DomainSet.All"/> after it has read its input.</summary>
     public static readonly DomainScope Deferred = new Fixed(nameof(Deferred));
 
     /// <summary>The command runs for all domains at once, and the output is merged.</summary>
@@ -49,7 +49,7 @@ abstract record DomainScope
         public bool IsOneOfMany { get; init; }
     }
 
-    /// <param name="Timeout">The time that each domain has; null for <see cref="DomainQuery.Timeout"/>.</param>
+    /// <param name="Timeout">The time that each domain has; null for <see cref="Workflows.Domains.DomainQuery.Timeout"/>.</param>
     public sealed record Concurrent(TimeSpan? Timeout = null) : DomainScope;
 
     public sealed record Sequential(bool IncludesLocal) : DomainScope;

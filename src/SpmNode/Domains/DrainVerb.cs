@@ -1,6 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Disks;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Domains;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;
 

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using OvirtSpm.Api.Http;
-using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Gateway;
 

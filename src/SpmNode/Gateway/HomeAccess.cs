@@ -3,7 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Node.Auth;
-using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Gateway;
 

@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Connections;
-using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Gateway;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 

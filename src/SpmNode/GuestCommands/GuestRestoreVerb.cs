@@ -1,6 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 

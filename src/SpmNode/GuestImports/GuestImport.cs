@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.SpmNode.Disks;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.GuestImports;
 

@@ -7,6 +7,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
 

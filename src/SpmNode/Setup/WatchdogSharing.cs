@@ -1,7 +1,6 @@
 using System.Text;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Setup;
-using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Imports;
+using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.Fuzz.Targets;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Imports;
+using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.Fuzz.Targets;
 
@@ -19,7 +19,8 @@ sealed class OvaTarget : FuzzTarget
         File.Delete(extracted);
         try
         {
-            await new OvaArchive(archive, archive, wanted: null, new Progress<double>(), default).ExtractAsync(extracted, 1 << 20);
+            await new OvaArchive(archive, archive, wanted: null, new Progress<double>(), default) { Warn = _ => { } }
+                .ExtractAsync(extracted, 1 << 20);
             return true;
         }
         catch (Refusal)

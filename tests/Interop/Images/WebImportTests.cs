@@ -3,7 +3,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Live;
 using OvirtSpm.Interop.Nbd;
-using OvirtSpm.SpmNode.Imports;
+using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.Interop.Images;
 

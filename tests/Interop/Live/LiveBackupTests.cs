@@ -2,6 +2,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Guest;
 using OvirtSpm.Interop.Nbd;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Interop.Live;
 

@@ -3,6 +3,7 @@ using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Nbd;
 using OvirtSpm.Interop.Nodes;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Interop.Live;
 

@@ -1,8 +1,10 @@
-using OvirtSpm.Contracts;
 using System.Diagnostics;
+using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Interop.Nbd;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
+
 namespace OvirtSpm.Interop.Live;
 
 /// <summary>Operations cost what their data costs, and skip nothing that has changed.</summary>

@@ -4,6 +4,7 @@ using OvirtSpm.Interop.Guest;
 using OvirtSpm.Interop.Nbd;
 using OvirtSpm.Interop.Nodes;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Interop.Live;
 

@@ -128,7 +128,7 @@ public sealed class RemoteTransferTests
         }
 
         public RemoteTransfer Remote(IRawDisk? source, ConvertFile? convert = null) =>
-            new(served.Url, (_, _) => Task.FromResult(source!), convert ?? ((_, _, _, _, _) => Task.CompletedTask));
+            new(TokenClient.OfUser, served.Url, (_, _) => Task.FromResult(source!), convert ?? ((_, _, _, _, _) => Task.CompletedTask));
 
         public async ValueTask DisposeAsync()
         {

@@ -16,7 +16,7 @@ sealed class ServedNode : IAsyncDisposable
     {
         this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
-        (doors ??= new()).Disks = new Disks.DiskService(node, Url, () => new([]));
+        (doors ??= new()).Disks = new Workflows.Disks.DiskService(node, Url, () => new([]));
         app = ApiServer.Build(listener, node, settings: doors);
     }
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Tests.Cli;
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Context;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Tests.Domains;
 

@@ -1,7 +1,7 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Tests.Guests;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Backups;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Tests.Guests;
 

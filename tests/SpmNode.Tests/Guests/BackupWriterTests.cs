@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Security.Cryptography;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Tests.Guests;
 

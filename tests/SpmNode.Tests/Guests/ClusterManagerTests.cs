@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.Tests.Guests;
 

@@ -4,7 +4,6 @@ using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
-using OvirtSpm.Guests.Backups;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;

@@ -1,0 +1,74 @@
+using System.Diagnostics.Metrics;
+using System.Text.Json;
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests;
+
+/// <summary>The metric <c>spm_backup_age_seconds</c>. It is kept in a file, so that a restart does not clear an alert.</summary>
+sealed class BackupAges : IBackupAges
+{
+    const int MaxLocations = 200;
+
+    readonly Lock gate = new();
+    readonly string path, locations;
+    readonly TimeProvider clock;
+
+    public BackupAges(string state, Guid domain, Meter meter, TimeProvider clock)
+    {
+        (path, this.clock) = (Path.GetFullPath(Path.Combine(state, $"backups-{domain}.json")), clock);
+        locations = Path.GetFullPath(Path.Combine(state, $"backup-locations-{domain}.json"));
+        // Use the absolute difference: a future time comes from a wrong clock, and must not silence the alert.
+        meter.CreateObservableGauge("spm_backup_age_seconds", () => Read<BackupAgeReply>(path).ConvertAll(one => new Measurement<double>(
+                Math.Floor((clock.GetUtcNow() - one.Since).Duration().TotalSeconds),
+                new("disk", $"{one.Disk}"), new("image", one.Disk.Image))),
+            description: "Time since this host's last successful automatic backup of a disk.");
+    }
+
+    public IReadOnlyList<BackupLocation> Locations => Read<BackupLocation>(locations);
+
+    public IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes)
+    {
+        var disks = volumes.Select(BackedUpDisk.Of).ToHashSet();
+        var tops = volumes.Where(VolumePart.IsTop).ToLookup(top => top.Image, BackedUpDisk.Of);
+        lock (gate)
+        {
+            var known = Read<BackupAgeReply>(path).Select(age =>
+                !disks.Contains(age.Disk) && tops[age.Disk.Image].ToList() is [var renamed] ? age with { Disk = renamed } : age);
+            var reported = (report.Disks ?? []).Select(disk => new BackupAgeReply(disk, report.Since ?? clock.GetUtcNow()));
+            // The first entry of each disk wins.
+            return Write(path, (report.Succeeded || report.Since is not null ? reported.Concat(known) : known.Concat(reported))
+                .IntersectBy(disks.Except(report.Excluded ? report.Disks ?? [] : []), age => age.Disk).ToList());
+        }
+    }
+
+    public IReadOnlyList<BackupLocation> Record(BackupLocation location)
+    {
+        if (location is not { Machine: not null, Path: ['/', ..], MountPoint: ['/', ..] })
+        {
+            throw Refusal.Invalid("specify 'machine', and absolute paths as 'path' and 'mountPoint'.");
+        }
+        lock (gate)
+        {
+            return Write(locations, Locations.Prepend(location).DistinctBy(one => (one.Machine, one.Path)).Take(MaxLocations).ToList());
+        }
+    }
+
+    static List<T> Write<T>(string file, List<T> items)
+    {
+        FileReplacement.Write(file, JsonSerializer.SerializeToUtf8Bytes(items, WireJson.Options), FileReplacement.Readable, replace: true);
+        return items;
+    }
+
+    static List<T> Read<T>(string file)
+    {
+        try
+        {
+            return File.Exists(file) ? JsonSerializer.Deserialize<List<T>>(File.ReadAllText(file), WireJson.Options) ?? [] : [];
+        }
+        catch (JsonException)
+        {
+            // Treat a damaged file as empty; the next backup rewrites it.
+            return [];
+        }
+    }
+}

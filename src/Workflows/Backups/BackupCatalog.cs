@@ -1,0 +1,166 @@
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>The backups in <c>DIRECTORY/CHECKPOINT/</c>, and their chains. The manifests are the only index.</summary>
+sealed partial class BackupCatalog
+{
+    const int ShortestPrefix = 8;
+
+    readonly List<StoredBackup> backups = [];
+    readonly ILookup<(BackedUpDisk, string), StoredBackup> byDisk;
+    readonly ILookup<(string, string), StoredBackup> byImage;
+    readonly Dictionary<string, string?> verified;
+    readonly Func<string, IImageFile> open;
+
+    /// <param name="images">Reads only the backups of these images; null for all.</param>
+    /// <param name="earlier">A catalog whose verification results are reused.</param>
+    public BackupCatalog(
+        string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, BackupCatalog? earlier = null)
+    {
+        (this.open, verified) = (open, earlier?.verified ?? []);
+        var files = Directory.Exists(directory) ? FilesIn(directory, "*") : throw Refusal.NotFound(
+            $"{directory} is not a directory. Specify the one that was given to 'spm volume backup --to', and check that it is mounted.");
+        foreach (var file in files.Where(file => OurName().IsMatch(file)).Select(file => Path.ChangeExtension(file, ".qcow2")).Distinct()
+            .Where(file => images?.Any(image => IsOf(file, image)) ?? true))
+        {
+            try
+            {
+                RefuseLinkedFolder(directory, file);
+                backups.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
+            }
+            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            {
+                Unreadable[file] = failed.Message;
+            }
+        }
+        backups =
+        [
+            .. backups.GroupBy(one => (one.Manifest.Image, one.Series)).Select(BackupOrder.NewestFirst)
+                .SelectMany(series => series.Select(one => one with { Disk = series[0].Disk }))
+                .GroupBy(one => one.Disk).SelectMany(BackupOrder.NewestFirst),
+        ];
+        byDisk = backups.ToLookup(one => (one.Disk, one.Manifest.Id));
+        byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
+    }
+
+    /// <summary>All backups, grouped by disk, each disk's newest first.</summary>
+    public IReadOnlyList<StoredBackup> All => backups;
+
+    /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
+    public Dictionary<string, string> Unreadable { get; } = [];
+
+    /// <summary>The files in a directory and in its checkpoints' folders. A checkpoint's name may begin with a dot, a file's not.</summary>
+    public static List<string> FilesIn(string directory, string pattern)
+    {
+        var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, AttributesToSkip = 0 };
+        var files = Directory.EnumerateFiles(directory, pattern, options).Where(file => !Path.GetFileName(file).StartsWith('.'));
+        return [.. files.GroupBy(file => Path.GetDirectoryName(file)!).Where(folder => !IsAlias(directory, folder.Key))
+            .SelectMany(folder => folder)];
+    }
+
+    /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
+    static bool IsAlias(string directory, string folder) => new DirectoryInfo(folder).LinkTarget is not null
+        && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
+
+    /// <summary>The directory itself may be a link, because the user has named it.</summary>
+    public static void RefuseLinkedFolder(string directory, string file)
+    {
+        if (Path.GetDirectoryName(Path.GetRelativePath(directory, file)) is { Length: > 0 } checkpoint)
+        {
+            PlainFile.RefuseLink(Path.Combine(directory, checkpoint));
+        }
+    }
+
+    public static bool IsOf(string file, string image) => file.EndsWith($"-{image.Split('-')[0]}.qcow2", StringComparison.Ordinal);
+
+    /// <summary>Whether the text is an image's UUID, or a prefix of it at least as long as the one in the file names.</summary>
+    public static bool IsImage(string typed, string image) =>
+        typed.Length >= ShortestPrefix && image.StartsWith(typed, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The backups of the disks with this alias or id, or else with this former alias or image UUID; all for null.</summary>
+    public List<StoredBackup> Named(string? disk)
+    {
+        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk || IsImage(disk, one.Disk.Branch ?? one.Disk.Image));
+        var renamed = backups.Where(one => one.Manifest.Alias == disk || IsImage(disk ?? "", one.Disk.Image))
+            .Select(one => one.Disk).ToHashSet();
+        return current is [] ? backups.FindAll(one => renamed.Contains(one.Disk)) : current;
+    }
+
+    /// <summary>The name under which a volume's backups are stored: its former one if it was renamed since the last backup.</summary>
+    public BackedUpDisk DiskOf(VolumeReply volume)
+    {
+        var disk = BackedUpDisk.Of(volume) with { Branch = volume.Disk == volume.Image ? null : volume.Disk };
+        if (!VolumePart.IsTop(volume) || backups.Exists(one => one.Disk == disk))
+        {
+            return disk;
+        }
+        // Earlier releases recorded no id, so the series of a branch is then known only by its alias.
+        bool Continues(StoredBackup newest) =>
+            newest.Manifest.Volume == volume.Volume || newest.Manifest.Disk is null && newest.Disk == BackedUpDisk.Of(volume);
+        return backups.DistinctBy(one => one.Disk).FirstOrDefault(Continues)?.Disk ?? disk;
+    }
+
+    /// <summary>A disk's backups, the newest first.</summary>
+    public List<StoredBackup> Of(BackedUpDisk disk) => backups.FindAll(one => one.Disk == disk);
+
+    /// <summary>A disk's automatic backups, the newest first.</summary>
+    public List<StoredBackup> SeriesOf(BackedUpDisk disk) => Of(disk).FindAll(one => one.IsAutomatic);
+
+    /// <summary>A backup and those it depends on, the oldest first. It begins with an increment if a link is missing.</summary>
+    public List<StoredBackup> ChainOf(StoredBackup backup)
+    {
+        List<StoredBackup> chain = [backup];
+        while (BaseOf(chain[0]) is { } before && !chain.Contains(before))
+        {
+            chain.Insert(0, before);
+        }
+        return chain;
+    }
+
+    /// <summary>Why a backup cannot be restored, as far as that shows without reading the data.</summary>
+    public string? ProblemOf(StoredBackup backup) => ChainOf(backup) switch
+    {
+        [{ Manifest: { Base: not null } first }, ..] => $"the backup of checkpoint '{first.Since}' is missing",
+        var chain => chain.Select(FileProblemOf).FirstOrDefault(problem => problem is not null),
+    };
+
+    /// <summary>As <see cref="ProblemOf"/>, and compares the checksums. Each file is read once.</summary>
+    public async Task<string?> VerifyAsync(StoredBackup backup, CancellationToken stop)
+    {
+        var problem = ProblemOf(backup);
+        foreach (var link in ChainOf(backup))
+        {
+            problem ??= verified.TryGetValue(link.File, out var known) ? known : verified[link.File] = await CompareAsync(link, stop);
+        }
+        return problem;
+    }
+
+    /// <remarks>A manual backup's base is also looked up by image, because the disk may have been renamed in between.</remarks>
+    StoredBackup? BaseOf(StoredBackup backup) => backup.Manifest.Base is not { } id ? null
+        : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
+            ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);
+
+    static string? FileProblemOf(StoredBackup link) => new FileInfo(link.File) switch
+    {
+        { LinkTarget: not null } => $"{link.File} is a symbolic link, which is not followed",
+        { Exists: false } => $"{link.File} is missing",
+        var file => file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null,
+    };
+
+    async Task<string?> CompareAsync(StoredBackup link, CancellationToken stop)
+    {
+        try
+        {
+            using var content = open(link.File);
+            return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
+        }
+    }
+
+    [GeneratedRegex(@"-[0-9a-f]{8}\.(json|qcow2)\z")]
+    private static partial Regex OurName();
+}

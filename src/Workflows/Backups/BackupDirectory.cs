@@ -1,0 +1,71 @@
+using OvirtSpm.Linux;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>The directory given to <c>--to</c>: its identity and its locks.</summary>
+static class BackupDirectory
+{
+    /// <summary>The marker is an empty file with a random name, so it fits on a full file system and two hosts cannot collide.</summary>
+    const string MarkerPrefix = ".spm-backups-";
+
+    /// <summary>
+    /// Creates the directory. Fails if its share is not mounted, or if it is not the directory that earlier backups found at this path.
+    /// </summary>
+    /// <param name="marks">
+    /// Whether to create a marker. False for manual backups, where users may move the directory away and reuse its path.
+    /// </param>
+    /// <param name="isNew">The user has confirmed the directory.</param>
+    public static async Task PrepareAsync(NodeClient node, string directory, bool marks, bool isNew)
+    {
+        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
+        var known = await KnownAsync(node);
+        var before = known?.Find(one => one.Path == path);
+        var (mountPoint, unmounted) = ShareMount.Locate(Resolved(path), known?.Select(one => one.MountPoint) ?? []);
+        var hasMarker = before?.Marker is { } expected && File.Exists(Path.Combine(path, expected));
+        var problem = isNew || hasMarker ? null
+            : unmounted is not null && before?.MountPoint != mountPoint ? $"{unmounted} is not mounted"
+            : before?.Marker is { } lost ? $"it lacks the file {lost}, so it is not the directory of the earlier backups" : null;
+        if (problem is not null)
+        {
+            throw Refusal.Unavailable($"no backup was written to {path}: {problem}. "
+                + "Mount the backup storage. If you have replaced or emptied it, run the backup once with --new-directory.");
+        }
+        Directory.CreateDirectory(path);
+        var marker = hasMarker ? before!.Marker : marks || before?.Marker is not null ? Mark(path) : null;
+        await (known is null ? Task.CompletedTask : node.RecordAsync(new(Environment.MachineName, path, mountPoint, marker)));
+    }
+
+    /// <summary>One lock per disk, because all hosts may write to one directory at the same time.</summary>
+    public static FileStream Lock(string directory, string image)
+    {
+        var folder = Directory.CreateDirectory(Path.Combine(directory, ".locks"), BackupFolder.Private);
+        return PlainFile.TryLock(folder.FullName, $"{Guid.Parse(image)}")
+            ?? throw Refusal.Conflict($"another backup of this disk to {directory} is running. Wait for it to complete.");
+    }
+
+    /// <returns>The backup directories recorded for this machine, or null if the node runs an earlier release.</returns>
+    static async Task<List<BackupLocation>?> KnownAsync(NodeClient node)
+    {
+        try
+        {
+            return [.. (await node.BackupLocationsAsync()).Where(one => one.Machine == Environment.MachineName)];
+        }
+        catch (Refusal older) when (older.IsUnknownRoute)
+        {
+            return null;
+        }
+    }
+
+    /// <remarks>Opening the path also triggers an automount.</remarks>
+    static string Resolved(string path) => Directory.Exists(path) ? DirectoryPath.Real(path)
+        : Path.Combine(Resolved(Path.GetDirectoryName(path)!), Path.GetFileName(path));
+
+    static string Mark(string path)
+    {
+        if (Directory.GetFiles(path, $"{MarkerPrefix}*").Min() is not { } marker)
+        {
+            FileReplacement.Write(marker = Path.Combine(path, $"{MarkerPrefix}{Guid.NewGuid()}"), [], PrivateFile.Mode, replace: true);
+        }
+        return Path.GetFileName(marker);
+    }
+}

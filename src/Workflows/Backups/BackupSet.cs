@@ -1,0 +1,123 @@
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>Finds one disk's files in the backups that the user names, and verifies that they form an intact chain.</summary>
+static class BackupSet
+{
+    /// <summary>Opens a chain for an import, which must call <see cref="IImageFile.VerifyAsync"/> after its last read.</summary>
+    /// <inheritdoc cref="FindAsync"/>
+    public static async Task<(LayeredDisk Content, StoredBackup Newest)> OpenAsync(
+        IReadOnlyList<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+    {
+        // A full backup is read from start to end, so it can be hashed in the same pass.
+        if (Find(places, disk) is [var (file, manifest)] && await TryOpenAsync([file], open) is { } full)
+        {
+            if (full.SizeBytes == manifest.SizeBytes)
+            {
+                full.Expect(manifest.Sha256, Mismatch(file));
+                return (full, new(file, manifest));
+            }
+            full.Dispose();
+        }
+        var set = await FindAsync(places, disk, open, stop);
+        return (await LayeredDisk.OpenAsync(set.Select(one => one.File), open), new(set[^1].File, set[^1].Manifest));
+    }
+
+    /// <returns>Null if a file is missing, or its tables are damaged.</returns>
+    public static async Task<LayeredDisk?> TryOpenAsync(IEnumerable<string> files, Func<string, IImageFile> open)
+    {
+        try
+        {
+            return await LayeredDisk.OpenAsync(files, open);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <param name="places">Directories or files, the full backup first.</param>
+    /// <param name="disk">The disk's alias or image UUID, needed if the first directory contains several disks.</param>
+    public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
+        IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+    {
+        var set = Find(places, disk);
+        foreach (var (file, manifest) in set)
+        {
+            using var content = open(file);
+            if (!await manifest.DescribesAsync(content, stop))
+            {
+                throw Mismatch(file);
+            }
+        }
+        return set;
+    }
+
+    static Refusal Mismatch(string file) =>
+        Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
+
+    static List<(string File, BackupManifest Manifest)> Find(IEnumerable<string> places, string? disk)
+    {
+        List<(string File, BackupManifest Manifest)> set = [];
+        foreach (var place in places)
+        {
+            var before = set.Count > 0 ? set[^1].Manifest : null;
+            var next = Choose(place, one => before is not null ? one.Image == before.Image
+                : disk is null || one.Alias == disk || BackupCatalog.IsImage(disk, one.Image));
+            if (next.Manifest.Base != before?.Id)
+            {
+                throw Refusal.Invalid(next.Manifest.Base is null ? $"{place} is a full backup: it must come first in the list."
+                    : $"{place} contains the changes since checkpoint '{next.Manifest.Since}'. "
+                        + "List the backup that created that checkpoint directly before it.");
+            }
+            set.Add(next);
+        }
+        return set;
+    }
+
+    /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
+    /// <param name="checkpoint">The checkpoint's name, or null for the newest.</param>
+    public static IEnumerable<string> ChainIn(string directory, string? disk, string? checkpoint, Func<string, IImageFile> open)
+    {
+        var catalog = new BackupCatalog(directory, open);
+        var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
+        var ofDisk = catalog.Named(disk);
+        var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
+        if (found.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
+        {
+            throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. "
+                + "Select one with --disk, by its name or its UUID.");
+        }
+        var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
+            + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
+        if (found.Find(one => BackupOrder.MayBeNewer(one, wanted)) is { } rival && checkpoint is null)
+        {
+            throw Refusal.Conflict($"the newest backup of '{wanted.Disk}' is '{wanted.Manifest.Checkpoint}' by its number, but "
+                + $"'{rival.Manifest.Checkpoint}' by its date. Select one with --checkpoint.");
+        }
+        // A backup without a readable manifest may be the newest, and an older one must not be restored in its place unnoticed.
+        var unreadable = catalog.Unreadable.FirstOrDefault(one => checkpoint is null && BackupCatalog.IsOf(one.Key, wanted.Disk.Image));
+        if ((catalog.ProblemOf(wanted) ?? unreadable.Value) is { } problem)
+        {
+            var complete = ofDisk.Find(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
+            throw Refusal.Damaged($"'{wanted.Disk}' was not restored: {problem.TrimEnd('.')}. Put that backup back"
+                + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {Shell.Word(complete)}")}. "
+                + advice);
+        }
+        return catalog.ChainOf(wanted).Select(link => link.File);
+    }
+
+    static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> matches)
+    {
+        var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
+        var found = files.Where(file => File.Exists(BackupManifest.PathOf(file))).Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
+        var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
+        return found.FindAll(one => matches(one.Manifest)) switch
+        {
+            [var only] => only,
+            [] when found is [] => throw Refusal.NotFound(
+                $"no complete backup found at {place}. 'spm volume backup --to DIR' writes each backup to DIR/CHECKPOINT."),
+            [] => throw Refusal.NotFound($"{place} has no backup of that disk, only of {names}."),
+            _ => throw Refusal.Invalid($"{place} has backups of several disks: {names}. Select one with --disk, or specify its file."),
+        };
+    }
+}

@@ -1,0 +1,41 @@
+namespace OvirtSpm.Workflows.Context;
+
+/// <summary>What an operation needs from the command, node or test that runs it. An operation reads no other ambient state.</summary>
+/// <param name="Connect">Opens clients with the rights of the user who asked for the operation.</param>
+sealed record WorkflowContext(ConnectNode Connect)
+{
+    /// <summary>The domains that the operation may consider besides the one that it was given.</summary>
+    public DomainSet Domains { get; init; } = new([]);
+
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
+    /// <summary>This host's libvirt calls the pool's hook, so its definitions can have pool disks.</summary>
+    public bool HasLibvirt { get; init; }
+
+    /// <summary>Receives the progress, and the notes for the user.</summary>
+    public DiskProgress Progress { get; init; } = new();
+
+    public CancellationToken Stop { get; init; }
+
+    /// <summary>True once the user's terminal has closed. A task that a node completes by itself is then left running.</summary>
+    public Func<bool> HasHungUp { get; init; } = () => false;
+
+    /// <summary>Runs a part of the operation with its own progress bar. If null, the parts report to <see cref="Progress"/>.</summary>
+    public Func<string, Func<IProgress<double>, Task>, Task>? ShowBar { get; init; }
+
+    public void Note(string text) => Progress.Note(text);
+
+    public void Warn(string text) => Progress.Note($"warning: {text}");
+
+    /// <param name="label">The label of the progress bar.</param>
+    public async Task<T> WithBarAsync<T>(string label, Func<IProgress<double>, Task<T>> act)
+    {
+        if (ShowBar is null)
+        {
+            return await act(Progress);
+        }
+        T result = default!;
+        await ShowBar(label, async bar => result = await act(bar));
+        return result;
+    }
+}

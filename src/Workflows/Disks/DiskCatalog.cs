@@ -1,0 +1,138 @@
+using OvirtSpm.VolumeOps;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>Finds and describes the disks of a domain.</summary>
+sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
+{
+    /// <returns>The top volume of a disk or template.</returns>
+    public static async Task<VolumeReply> FindAsync(IStoragePool pool, string disk)
+    {
+        VolumeReply top;
+        try
+        {
+            top = await pool.AskAsync(new GetVolumeRequest(disk));
+        }
+        catch (Refusal unknown) when (unknown.Reason == GetVolumeRequest.NoMatch)
+        {
+            throw Refusal.NotFound($"no disk has the name or UUID '{disk}'. 'spm disk list' shows all disks.");
+        }
+        if (top.Role == "internal")
+        {
+            throw Refusal.Conflict($"'{top.Alias ?? disk}' is a snapshot, not a disk. 'spm snapshot' has the commands for it.");
+        }
+        if (DiskSummary.Of([top]) is [])
+        {
+            throw Refusal.Conflict($"volume '{top.Alias ?? disk}' is not a disk. See 'spm disk list'.");
+        }
+        return top;
+    }
+
+    /// <param name="volume">The volume that is to get the name.</param>
+    /// <returns>The name without surrounding blanks.</returns>
+    public async Task<string> CheckNameAsync(string? name, string volume)
+    {
+        if (string.IsNullOrEmpty(name = name?.Trim()) || name.Contains('@'))
+        {
+            throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.");
+        }
+        RefuseTakenName(name, volume, await pool.AskAsync(new ListVolumesRequest()));
+        await RefuseNameOnHostAsync(context, name, volume, (pool as NodeClient)?.Address);
+        return name;
+    }
+
+    /// <summary>A name addresses a disk in all domains of a host, so it must be free in the others, too.</summary>
+    /// <inheritdoc cref="OtherDomainsAsync"/>
+    public static async Task RefuseNameOnHostAsync(WorkflowContext context, string name, string volume, string? url)
+    {
+        foreach (var (domain, volumes) in await OtherDomainsAsync(context, url))
+        {
+            RefuseTakenName(name, volume, volumes, $" in domain '{domain}'");
+        }
+    }
+
+    /// <summary>Lists the volumes of the host's other domains. A domain that does not answer the caller is skipped.</summary>
+    /// <param name="url">The address of the disk's own domain; null without a node.</param>
+    public static async Task<IEnumerable<(string Domain, IReadOnlyList<VolumeReply> Volumes)>> OtherDomainsAsync(
+        WorkflowContext context, string? url)
+    {
+        if (url is null || context.Domains.NameAt(url) is null)
+        {
+            return [];
+        }
+        var others = context.Domains.All.Where(one => one.Url != url);
+        var answers = await DomainQuery.AskAsync(context.Connect, others, node => node.AskAsync(new ListVolumesRequest()));
+        return answers.Select(answer => (answer.Domain.Name, answer.Value ?? []));
+    }
+
+    /// <param name="volume">The volume that is to get the name.</param>
+    public static void RefuseTakenName(string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "")
+    {
+        if (volumes.Any(other => other is { State: not ("initializing" or "arriving") } && other.Alias == name
+            && !other.Volume.Equals(volume, StringComparison.OrdinalIgnoreCase)))
+        {
+            throw Refusal.Conflict($"a disk named '{name}' already exists{where}. Choose another name.").Because(UniqueNames.InUse);
+        }
+    }
+
+    public static async Task<DiskSummary> SummaryAsync(IStoragePool pool, string disk)
+    {
+        var top = await FindAsync(pool, disk);
+        return DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Top.Volume == top.Volume)
+            ?? throw Refusal.Conflict($"disk '{disk}' has just been changed. Try again.");
+    }
+
+    public async Task<IReadOnlyList<DiskInfoReply>> ListAsync() =>
+        await DescribeAsync(DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest())));
+
+    public async Task<DiskInfoReply> GetAsync(string disk)
+    {
+        var found = (await DescribeAsync([await SummaryAsync(pool, disk)]))[0];
+        if (pool is not NodeClient node)
+        {
+            return found;
+        }
+        var hosts = (await node.HostsAsync()).Where(host => host.Url is { Length: > 0 }).ToLookup(PoolHosts.MayAnswer, host => host.Name);
+        var silent = hosts[false].ToList();
+        var defined = await PoolHosts.CollectAsync(
+            context.Connect, node.Address, hosts[true], at => at.DefinitionsAsync(found.Volume), (at, _) => silent.Add(at));
+        return found with { DefinedIn = defined, UncheckedHosts = silent };
+    }
+
+    async Task<List<DiskInfoReply>> DescribeAsync(IReadOnlyList<DiskSummary> disks)
+    {
+        var guests = (await RunningGuestsAsync(disks)).SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
+            .ToLookup(use => use.Volume, use => use.Name);
+        return [.. disks.Select(disk => Describe(disk, [.. guests[disk.Top.Volume].Distinct()]))];
+    }
+
+    async Task<List<GuestReply>> RunningGuestsAsync(IReadOnlyList<DiskSummary> disks)
+    {
+        if (pool is not NodeClient node)
+        {
+            return [];
+        }
+        var hosts = disks.SelectMany(disk => ActiveHost.Of(disk.Top)).Select(user => user.Host);
+        return await PoolHosts.CollectAsync(context.Connect, node.Address, hosts, there => there.GuestsAsync(),
+            (host, failed) => context.Warn($"the guests of '{host}' are not shown: {failed.Message}"));
+    }
+
+    static DiskInfoReply Describe(DiskSummary disk, List<string> guests)
+    {
+        var top = disk.Top;
+        var state = top is { Role: "template", State: "ready" } ? "template" : top.State;
+        return new DiskInfoReply(
+            disk.Name, top.Volume, top.Image, state, guests, disk.Hosts, top.VirtualSizeBytes, disk.UsedBytes, disk.Problems,
+            [.. disk.Snapshots.Select(Describe)], top.Format, top.Protected == true) { Content = top.Content };
+    }
+
+    static DiskSnapshotReply Describe(VolumeReply snapshot)
+    {
+        var state = snapshot is { HalfMerged: true, State: "ready" } ? "half merged" : snapshot.State;
+        return new(DiskSummary.SnapshotName(snapshot), snapshot.Volume, state, snapshot.VirtualSizeBytes, snapshot.AllocatedBytes)
+        {
+            Part = snapshot.Part,
+        };
+    }
+}

@@ -1,0 +1,98 @@
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>Takes a snapshot and pulls it into the new top volume, which receives only the clusters in use.</summary>
+sealed class DiskCompaction(WorkflowContext context, NodeClient node)
+{
+    const string Snapshot = SnapshotLabel.Compaction;
+
+    readonly DiskRunner runner = new(context, node);
+
+    public async Task<VolumeReply> RunAsync(CompactDiskRequest asked)
+    {
+        var top = await node.AskAsync(new GetVolumeRequest(asked.Disk));
+        if (top.Format != "cow")
+        {
+            throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
+        }
+        var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
+        if (chain.Host is null)
+        {
+            await EarlierSpm.RefuseAsync(context.Connect, node, "compacts only the disks of running guests");
+        }
+        await ReduceSnapshotsAsync(chain);
+        context.Progress.Step = (0, 0);
+        (top, var left) = await ResumeAsync(top);
+        context.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
+        var above = top;
+        if (left is null)
+        {
+            above = RunningGuest.ResultOf(await runner.RunAsync(new SnapshotDiskRequest(Snapshot, "off") { Disk = top.Volume }));
+            await TemporarySnapshot.LabelAsync(node, top);
+        }
+        context.Progress.Step = (0, 1);
+        try
+        {
+            var live = new GuestWork.Merge(Snapshot, Pull: true, asked.BytesPerSecond);
+            return RunningGuest.ResultOf(await runner.ChangeAsync(above.Volume, null, live, () => new VolumeChange.Pull(Snapshot)));
+        }
+        catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
+        {
+            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {Shell.Word(above.Volume)}', "
+                + $"or release the partial copy with 'spm snapshot delete {Shell.Word(above.Volume)} {Shell.Word(Snapshot)}'.";
+            throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
+        }
+    }
+
+    /// <returns>The disk's top, and the snapshot of an interrupted run if the compaction can continue with it.</returns>
+    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(VolumeReply top)
+    {
+        var disk = await DiskCatalog.SummaryAsync(node, top.Volume);
+        if (disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == Snapshot) is not { } left)
+        {
+            return (top, null);
+        }
+        if (!new TemporarySnapshot(Snapshot).Is(left))
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' has a snapshot '{Snapshot}' that is not marked as temporary, and a compaction "
+                + $"needs that name. If you do not need it, run 'spm snapshot delete {Shell.Word(top.Volume)} "
+                + $"{Shell.Word(Snapshot)}' first.");
+        }
+        if (left.Volume == top.Parent)
+        {
+            return (top, left);
+        }
+        // A newer snapshot lies above it, so pulling it would not compact the layer that the guest writes to.
+        await runner.RunAsync(new DeleteSnapshotRequest(Snapshot) { Disk = top.Volume });
+        return (top, null);
+    }
+
+    /// <summary>R51: frees the unused space of the disk's snapshots. It runs first, because the copy may need that space.</summary>
+    async Task ReduceSnapshotsAsync(SnapshotsReply chain)
+    {
+        if (chain.Snapshots is [] || await node.AskAsync(new GetDomainRequest()) is not { Kind: "block" } domain)
+        {
+            return;
+        }
+        var freedBytes = 0L;
+        var lasting = chain.Snapshots.Where(one => one is { State: "ready", Name: not Snapshot });
+        foreach (var snapshot in lasting.Where(one => one.AllocatedBytes > domain.ExtentSizeBytes))
+        {
+            try
+            {
+                if ((await node.AskAsync(new GetVolumeRequest(snapshot.Volume))).Format == "cow")
+                {
+                    var reduced = await node.AskAsync(new VolumeChange.Reduce { Volume = snapshot.Volume });
+                    freedBytes += snapshot.AllocatedBytes - reduced.AllocatedBytes;
+                }
+            }
+            catch (Refusal refused)
+            {
+                context.Note($"snapshot '{snapshot.Name}' keeps its unused space: {refused.Message}");
+            }
+        }
+        if (freedBytes > 0)
+        {
+            context.Note($"the snapshots have returned {SizeText.Format(freedBytes)} of unused space to the pool.");
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>Serves <c>/v1/disks</c> as a client of its own node, so each step is authorized, audited and forwarded as usual.</summary>
+/// <remarks>A task with several steps is kept only in memory. If the node stops, repeating the request completes the work.</remarks>
+/// <param name="self">The address of this node's API.</param>
+/// <param name="readDomains">Reads the host's domains, which may change while the node runs.</param>
+sealed class DiskService(INodeService node, string self, Func<DomainSet> readDomains) : IDiskService
+{
+    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+
+    readonly TaskBoard board = new();
+    readonly ConcurrentDictionary<string, DiskProgress> details = [];
+
+    public IReadOnlyList<TaskReply> Tasks => [.. board.List().Select(WithDetails)];
+
+    int HostId => node.Status().HostId;
+
+    public Task<IReadOnlyList<DiskInfoReply>> ListAsync(Caller caller) =>
+        ForAsync(caller, (context, own) => new DiskCatalog(context, own).ListAsync());
+
+    public Task<DiskInfoReply> GetAsync(Caller caller, string disk) =>
+        ForAsync(caller, (context, own) => new DiskCatalog(context, own).GetAsync(disk));
+
+    public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
+        DefinedGuests.Using(await DiskCatalog.SummaryAsync(node, disk))
+            .ConvertAll(name => new DefinedGuestReply(name, node.Status().Name));
+
+    public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async (context, own) =>
+    {
+        if (request.Request is { } id && !RequestId.TryParse(id, out _))
+        {
+            throw Refusal.Invalid($"'{id}' is not a request id such as {DiskSteps.NewId()}. Correct it, or omit it.");
+        }
+        if (await new RepeatedRequests(own).FindAsync(request) is { } earlier)
+        {
+            return earlier;
+        }
+        foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
+        {
+            await ShortPrefixRule.CheckAsync(own, disk);
+        }
+        if (request is CreateDiskRequest)
+        {
+            // The new name is looked up in the host's other domains, too.
+            context = context with { Domains = readDomains() };
+        }
+        var task = DiskRunner.SequenceOf(request) is { } kind
+            ? await BeginAsync(caller, own, kind, request)
+            : await new DiskSteps(context, own).BeginAsync(request);
+        try
+        {
+            return waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
+        }
+        catch (OperationCanceledException cancelled)
+        {
+            throw Refusal.Conflict(cancelled.Message);
+        }
+    });
+
+    public async Task<TaskReply> TaskAsync(Caller caller, string task, TimeSpan wait)
+    {
+        wait = wait < LongestWait ? wait : LongestWait;
+        if (!IsOwn(task))
+        {
+            return await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).TaskAsync(task, wait));
+        }
+        await Task.WhenAny(board.EndOf(task), Task.Delay(wait));
+        return WithDetails(board.Find(task) ?? throw Unknown(task));
+    }
+
+    public async Task<TaskReply> CancelAsync(Caller caller, string task) => IsOwn(task)
+        ? WithDetails(board.Cancel(task) ?? throw Unknown(task))
+        : await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).CancelTaskAsync(task));
+
+    bool IsOwn(string task) => TaskId.Parse(task) == new TaskId(TaskOwner.Sequence, HostId);
+
+    static Task<NodeClient> AtAsync(NodeClient own, string task) => own.OnAsync(TaskId.Parse(task).Host?.ToString());
+
+    static Refusal Unknown(string task) =>
+        Refusal.NotFound($"task {task} was not found. A restart of its node interrupts it; repeat the command to complete it.");
+
+    /// <summary>Starts a task with several steps, unless a host is already doing the same work.</summary>
+    async Task<TaskReply> BeginAsync(Caller caller, NodeClient own, string kind, DiskRequest request)
+    {
+        if (request is CloneDiskRequest or CompactDiskRequest)
+        {
+            await DiskCatalog.FindAsync(own, request.Disk);
+        }
+        var (subject, goal) = request switch
+        {
+            CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
+            MoveDiskRequest asked => (asked.Disk, asked.To),
+            DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
+            DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
+            _ => (request.Disk, ""),
+        };
+        var digest = $"{RequestId.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
+        var others = await PoolHosts.TasksAsync(ContextOf(caller).Connect, own, host => host.DiskTasksAsync());
+        if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
+        {
+            return same;
+        }
+        foreach (var expired in details.Keys.Where(task => board.Find(task) is null))
+        {
+            details.TryRemove(expired, out _);
+        }
+        var id = TaskId.OfSequence(HostId, digest);
+        return WithDetails(board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop)));
+    }
+
+    async Task<object> WorkAsync(Caller caller, DiskRequest request, string id, IProgress<double> bar, CancellationToken stop)
+    {
+        var progress = details[id] = new DiskProgress(bar);
+        var context = ContextOf(caller, waitsForFailover: true) with { Domains = readDomains(), Progress = progress, Stop = stop };
+        await using var own = context.Connect(self);
+        try
+        {
+            var result = (await new DiskRunner(context, own).RunAsync(request)).Result;
+            await new RepeatedRequests(own).FinishAsync(request, result);
+            return result ?? new object();
+        }
+        catch (WorkCancelledException step)
+        {
+            // A user may have cancelled the current step instead of the whole task.
+            progress.Note(step.Message);
+            board.Cancel(id);
+            throw;
+        }
+        catch (Refusal failed)
+        {
+            // The client may be gone by now.
+            node.History.Note(Node.Hosting.NodeEvents.Of(board.Find(id)! with { State = "failed", Error = failed.Message }));
+            throw;
+        }
+    }
+
+    TaskReply WithDetails(TaskReply task) => task with { Details = details.GetValueOrDefault(task.Task)?.Details ?? new([]) };
+
+    /// <summary>Every client acts for the caller, so that no step runs with the node's own rights.</summary>
+    static WorkflowContext ContextOf(Caller caller, bool waitsForFailover = false) =>
+        new((url, timeout, spm) => new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waitsForFailover }.For(caller));
+
+    async Task<T> ForAsync<T>(Caller caller, Func<WorkflowContext, NodeClient, Task<T>> act)
+    {
+        var context = ContextOf(caller);
+        await using var own = context.Connect(self);
+        return await act(context, own);
+    }
+}

@@ -1,0 +1,76 @@
+using OvirtSpm.VolumeOps;
+
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>R24: asks the SPM about a disk request's id before any name is resolved, and before an executor is chosen.</summary>
+sealed class RepeatedRequests(IStoragePool pool)
+{
+    /// <returns>The finished task if the request has already taken effect; otherwise null.</returns>
+    /// <exception cref="Refusal">The id belongs to another request.</exception>
+    public async Task<TaskReply?> FindAsync(DiskRequest request)
+    {
+        if (await RememberAsync(request, null) is not { Volume: { } volume } known)
+        {
+            return null;
+        }
+        var task = new TaskReply(request.Request!, KindOf(request), volume, "done", Progress: 1, CanCancel: false, Result: known.Result);
+        return request switch
+        {
+            DeleteDiskRequest => task with { Result = null, Deleted = new DeleteVolumeReply(volume, 0, 0) },
+            _ when known.Result is not null => task,
+            DeleteSnapshotRequest or CompactDiskRequest => task with { Result = await TopAsync(request.Disk) },
+            MoveDiskRequest or DrainDomainRequest or DrainLunRequest => task,
+            _ => throw Refusal.NotFound($"this request has already run. Its result, volume {volume}, has since been deleted."),
+        };
+    }
+
+    /// <summary>Records the end of a request with several steps, whose own ids the SPM cannot connect with it.</summary>
+    /// <param name="result">Null for a drain.</param>
+    public async Task FinishAsync(DiskRequest request, VolumeReply? result)
+    {
+        try
+        {
+            await RememberAsync(request, Guid.TryParse(result?.Volume, out var volume) ? volume : Guid.Empty);
+        }
+        catch (Refusal failed)
+        {
+            DiagnosticLog.Tasks.Debug($"the end of request {request.Request} was not recorded: {failed.Message}");
+        }
+    }
+
+    static string KindOf(DiskRequest request) => DiskRunner.SequenceOf(request) ?? request switch
+    {
+        CreateDiskRequest => "create",
+        ResizeDiskRequest => "resize",
+        SnapshotDiskRequest => "snapshot",
+        DeleteSnapshotRequest => "merge",
+        RevertDiskRequest => "revert",
+        ProtectDiskRequest => "protect",
+        _ => "delete",
+    };
+
+    async Task<RememberReply?> RememberAsync(DiskRequest request, Guid? result)
+    {
+        try
+        {
+            return request.Request is { } id ? await pool.AskAsync(new RememberRequest(id, RequestDigest.Of(request), result)) : null;
+        }
+        catch (Refusal absent) when (absent.IsUnknownRoute || absent.Reason is FailoverReasons.NoSpm or FailoverReasons.SpmLost)
+        {
+            // A guest's task waits for the next SPM, which refuses it if it has run before.
+            return null;
+        }
+    }
+
+    async Task<VolumeReply?> TopAsync(string disk)
+    {
+        try
+        {
+            return await DiskCatalog.FindAsync(pool, disk);
+        }
+        catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,26 @@
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>A snapshot that a clone, a compaction or a drain takes for itself. Its label, not its name, permits deleting it.</summary>
+sealed record TemporarySnapshot(string Name)
+{
+    /// <remarks>An SPM before version 1.2.0 stores no label, so the name has to do.</remarks>
+    public bool Is(VolumeReply snapshot) => snapshot.Part is null ? DiskSummary.SnapshotName(snapshot) == Name
+        : snapshot.Temporary == true && DiskSummary.SnapshotName(snapshot).StartsWith(Name, StringComparison.Ordinal);
+
+    /// <summary>The usual name, or a numbered one if a user's snapshot has it.</summary>
+    public string FreeNameIn(DiskSummary disk)
+    {
+        var taken = disk.Snapshots.Where(snapshot => !Is(snapshot)).Select(DiskSummary.SnapshotName).ToHashSet();
+        return Enumerable.Range(2, taken.Count).Select(number => $"{Name}-{number}").Prepend(Name).First(name => !taken.Contains(name));
+    }
+
+    /// <summary>Labels the volume that was the disk's top until the snapshot was taken.</summary>
+    /// <remarks>This is a second request, because an earlier SPM recognizes a completed snapshot by its exact description.</remarks>
+    public static async Task LabelAsync(IStoragePool pool, VolumeReply formerTop)
+    {
+        if (formerTop.Part is not null)
+        {
+            await pool.AskAsync(new VolumeChange.Set { Volume = formerTop.Volume, Temporary = true });
+        }
+    }
+}

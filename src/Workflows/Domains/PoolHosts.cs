@@ -1,0 +1,43 @@
+namespace OvirtSpm.Workflows.Domains;
+
+/// <summary>Queries several hosts of a domain at once, through one node.</summary>
+static class PoolHosts
+{
+    static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(5);
+
+    public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Url.Length: > 0 };
+
+    /// <param name="hosts">Names or host ids.</param>
+    public static async Task<List<T>> CollectAsync<T>(
+        ConnectNode connect, string url, IEnumerable<string> hosts, Func<NodeClient, Task<IReadOnlyList<T>>> ask,
+        Action<string, Refusal>? onFailure = null)
+    {
+        List<T> items = [];
+        foreach (var (host, answer) in hosts.Distinct().Select(host => (host, AskAsync(host))).ToList())
+        {
+            try
+            {
+                items.AddRange(await answer);
+            }
+            catch (Refusal failed)
+            {
+                onFailure?.Invoke(host, failed);
+            }
+        }
+        return items;
+
+        async Task<IReadOnlyList<T>> AskAsync(string host)
+        {
+            await using var there = connect(url, HostTimeout);
+            return await ask(await there.OnAsync(host is "0" ? null : host));
+        }
+    }
+
+    /// <summary>The tasks of every host that responds and knows the route.</summary>
+    public static async Task<List<TaskReply>> TasksAsync(
+        ConnectNode connect, NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask)
+    {
+        var hosts = (await node.HostsAsync()).Where(MayAnswer).Select(host => $"{host.HostId}");
+        return await CollectAsync(connect, node.Address, hosts, ask);
+    }
+}

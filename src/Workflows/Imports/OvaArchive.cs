@@ -1,0 +1,184 @@
+using System.Formats.Tar;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Qemu;
+
+namespace OvirtSpm.Workflows.Imports;
+
+/// <summary>An OVF package: a descriptor, an optional manifest and disks, in a tar archive (an OVA) or in a directory.</summary>
+/// <param name="wanted">The number or file name of a disk; null if there is only one.</param>
+sealed class OvaArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
+{
+    const int MaxEntries = 10_000;
+
+    readonly Dictionary<string, Stream> members = [];
+    readonly List<Stream> opened = [];
+
+    bool IsUnpacked => name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase);
+
+    public required Action<string> Warn { get; init; }
+
+    /// <returns>The format that the descriptor declares.</returns>
+    public async Task<DiskFormat> ExtractAsync(string target, long sizeBytes)
+    {
+        if (IsUnpacked && path != name)
+        {
+            throw Refusal.Invalid($"{name} is only a descriptor. Download it and its files into one directory, and import it from there.");
+        }
+        try
+        {
+            await using var file = File.OpenRead(path);
+            if (!IsUnpacked)
+            {
+                ReadMembers(file);
+            }
+            var descriptor = IsUnpacked ? file : OfType(".ovf") ?? throw Refusal.Damaged(
+                $"{name} cannot be read as an OVA: it has no .ovf descriptor. If it holds a disk image, specify that image's format.");
+            var disk = Choose(OvfDisk.AllOf(descriptor));
+            var manifest = IsUnpacked ? Find(Path.ChangeExtension(Path.GetFileName(path), ".mf")) : OfType(".mf");
+            using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
+            await CopyAsync(disk, manifest, extracted);
+            return disk.Format;
+        }
+        catch (NotSupportedException)
+        {
+            throw Refusal.Unsupported(
+                $"{name} has sparse or special tar members. Unpack it with 'tar -xf', and import its .ovf file with --format ova.");
+        }
+        catch (Exception failed) when (failed is InvalidDataException or EndOfStreamException or OverflowException)
+        {
+            throw Refusal.Damaged($"{name} cannot be read as an OVA: "
+                + $"{(failed is EndOfStreamException ? "it is truncated" : failed.Message.TrimEnd('.'))}. Download or export it again.");
+        }
+        finally
+        {
+            opened.ForEach(stream => stream.Dispose());
+        }
+    }
+
+    void ReadMembers(Stream archive)
+    {
+        try
+        {
+            foreach (var entry in TarMembers.Of(archive).Take(MaxEntries))
+            {
+                // Reject sparse members: TarReader would return the sparse map and the packed extents as the content.
+                if (entry is PaxTarEntry pax && pax.ExtendedAttributes.Keys.Any(key => key.Contains(".sparse.", StringComparison.Ordinal)))
+                {
+                    throw new NotSupportedException();
+                }
+                if (Path.GetFileName(entry.Name) is not ['.', '_', ..] && entry.DataStream is { } data)
+                {
+                    members[$"/{entry.Name}"] = data;
+                }
+            }
+        }
+        catch (InvalidDataException) when (members.Count == 0)
+        {
+            throw Refusal.Damaged(
+                $"{name} cannot be read as an OVA: it is not a tar archive. Unpack a zip file first; for a disk, specify its format.");
+        }
+    }
+
+    async Task CopyAsync(OvfDisk disk, Stream? manifest, SparseFile target)
+    {
+        var parts = PartsOf(disk);
+        var (checksum, verifiedChunks) = (await ChecksumAsync(manifest, disk.Href), 0);
+        foreach (var (href, chunk) in checksum is null ? parts : [])
+        {
+            if (await ChecksumAsync(manifest, href) is { } ofChunk)
+            {
+                await new Unpacking(new Joined([chunk]), $"{href} in {name}", ofChunk, _ => { }, stop).VerifyAsync();
+                (chunk.Position, verifiedChunks) = (0, verifiedChunks + 1);
+            }
+        }
+        if (manifest is not null && checksum is null && verifiedChunks < parts.Count)
+        {
+            Warn($"the manifest of {name} has no SHA checksum for '{disk.File}', so the disk is not verified.");
+        }
+        var (content, length) = (new Joined(parts.Select(part => part.Content)), parts.Sum(part => part.Content.Length));
+        await new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop)
+            .WriteAsync(target, disk.IsCompressed);
+    }
+
+    async Task<Checksum?> ChecksumAsync(Stream? manifest, string href)
+    {
+        manifest?.Position = 0;
+        return manifest is null ? null : await Checksum.FindAsync(manifest, href, stop);
+    }
+
+    List<(string Href, Stream Content)> PartsOf(OvfDisk disk)
+    {
+        if (Find(disk.Href) is { } whole)
+        {
+            return [(disk.Href, whole)];
+        }
+        List<(string Href, Stream Content)> chunks = [];
+        while (disk.IsChunked && $"{disk.Href}.{chunks.Count:d9}" is var href && Find(href) is { } chunk)
+        {
+            chunks.Add((href, chunk));
+        }
+        var isShort = chunks.Sum(chunk => chunk.Content.Length) < disk.FileBytes || Find($"{disk.Href}.{chunks.Count + 1:d9}") is not null;
+        return chunks is [] ? throw new InvalidDataException($"its disk '{disk.File}' is missing")
+            : isShort ? throw new InvalidDataException($"a chunk of its disk '{disk.File}' is missing") : chunks;
+    }
+
+    Stream? OfType(string extension) =>
+        members.FirstOrDefault(one => one.Key.EndsWith(extension, StringComparison.OrdinalIgnoreCase)).Value;
+
+    Stream? Find(string href) => new[] { href, Uri.UnescapeDataString(href) }.SelectMany(one => new[] { one, Path.GetFileName(one) })
+        .Select(one => IsUnpacked ? OpenBeside(one)
+            : members.Where(member => member.Key.EndsWith($"/{one}", StringComparison.Ordinal)).OrderBy(member => member.Key.Length)
+                .FirstOrDefault().Value)
+        .FirstOrDefault(found => found is not null);
+
+    /// <summary>A descriptor must not be able to import an arbitrary file of this host, so neither links nor '..' are followed.</summary>
+    Stream? OpenBeside(string href)
+    {
+        var folder = Path.GetDirectoryName(Path.GetFullPath(path))!;
+        // oVirt's layout is master/vms/UUID/UUID.ovf beside images/.
+        var isOvirts = Path.GetDirectoryName(folder)?.EndsWith("/master/vms", StringComparison.Ordinal) == true;
+        var file = isOvirts ? Path.GetFullPath($"{folder}/../../..") : folder;
+        foreach (var part in (isOvirts ? $"images/{href}" : href).Split('/'))
+        {
+            if (part == ".." || !Path.Exists(file = Path.Join(file, part)))
+            {
+                return null;
+            }
+            if (new FileInfo(file).LinkTarget is not null)
+            {
+                throw Refusal.Conflict($"{name} refers to {file}, a symbolic link, which is not followed. Import the disk's file itself.");
+            }
+        }
+        opened.Add(Linux.DeviceOpening.IsFile(file) ? File.OpenRead(file) : throw new InvalidDataException($"{file} is not a file"));
+        return opened[^1];
+    }
+
+    OvfDisk Choose(List<OvfDisk> disks) =>
+        disks.Where((disk, at) => wanted is null || Uri.UnescapeDataString(wanted) == disk.File || wanted == $"{at + 1}").ToList() switch
+        {
+            [{ HasParent: true } delta] => throw Refusal.Unsupported(
+                $"'{delta.File}' in {name} holds only the changes to a parent disk. Export the machine with consolidated disks."),
+            [var only] => only,
+            _ when disks is [] => throw new InvalidDataException("its descriptor lists no disk"),
+            _ => throw Refusal.Invalid($"{name} has these disks: {string.Join(", ", disks.Select((one, at) => $"{at + 1} ({one.File})"))}. "
+                + "Select one with --disk."),
+        };
+
+    /// <summary>Reads streams in turn, each to its stated length.</summary>
+    sealed class Joined(IEnumerable<Stream> parts) : ForwardStream
+    {
+        readonly Queue<Stream> left = new(parts);
+
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            for (; left.TryPeek(out var part); left.Dequeue())
+            {
+                if (part.Position < part.Length)
+                {
+                    return await part.ReadAsync(buffer, cancellationToken) is > 0 and var count ? count : throw new EndOfStreamException();
+                }
+            }
+            return 0;
+        }
+    }
+}

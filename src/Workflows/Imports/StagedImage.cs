@@ -1,0 +1,91 @@
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Linux;
+using OvirtSpm.Qemu;
+using OvirtSpm.Workflows.Backups;
+
+namespace OvirtSpm.Workflows.Imports;
+
+/// <summary>Fetches, unpacks and validates the image that a command names. No import completes before this has succeeded.</summary>
+/// <param name="typed">A path or a web address.</param>
+/// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
+/// <param name="checksum">From <c>--checksum</c>, or null.</param>
+/// <param name="wanted">From <c>--disk</c>: the member of an archive, or null.</param>
+sealed class StagedImage(WorkflowContext context, string typed, string format, long sizeBytes, string? checksum, string? wanted)
+    : IDisposable
+{
+    readonly ImageFetch fetch = new(context, typed, format, checksum, sizeBytes);
+
+    /// <summary>False for a local file that can be read as it is.</summary>
+    public bool IsNeeded => fetch.IsNeeded || format == "ova";
+
+    /// <summary>Completes during <see cref="OpenAsync"/> if the image can be read while it is unpacked; otherwise never.</summary>
+    public Task<ArrivingImage> Arriving => fetch.Arriving;
+
+    /// <summary>Parses a --format value. QEMU's name for VHD is 'vpc'.</summary>
+    public static DiskFormat Declared(string word) => word == "vhd" ? DiskFormat.Vpc : Enum.Parse<DiskFormat>(word, ignoreCase: true);
+
+    public static void WarnOf(WorkflowContext context, ImageSource source)
+    {
+        if (source.Doubt is { } doubt)
+        {
+            context.Warn(doubt);
+        }
+    }
+
+    public async Task<ImageSource> OpenAsync(CancellationToken stop)
+    {
+        var name = fetch.Name;
+        if (WebDownload.AddressOf(typed) is null && typed.Contains("://", StringComparison.Ordinal) && !Path.Exists(typed))
+        {
+            throw Refusal.Unavailable($"{WebDownload.Redact(typed).Split('?')[0]} is neither a file nor an http or https address. "
+                + "Download the image, and import the file.");
+        }
+        var (path, declared) = await ExtractAsync(fetch.IsNeeded ? await FetchAsync(stop) : name, stop);
+        var source = await ImageSource.OpenLockedAsync(name, declared, ImageFile.Open(path));
+        if (fetch.HasChanged)
+        {
+            source.Dispose();
+            throw Refusal.Conflict($"{name} was modified while it was read. Stop the program that writes it, then import it again.");
+        }
+        // Refuse rather than warn: the user may never have seen the unpacked file.
+        if (IsNeeded && await SourceHeader.WhyNotRawAsync(source.File, declared) is { } why)
+        {
+            source.Dispose();
+            throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
+        }
+        WarnOf(context, source);
+        // The increments of earlier releases are not marked in their headers.
+        if (await BackupManifest.IsIncrementAsync(typed, source.File, stop))
+        {
+            source.Dispose();
+            throw Refusal.Conflict($"{typed} was not imported: {SourceHeader.IncrementAlone}. Nothing was written.");
+        }
+        return source;
+    }
+
+    /// <returns>A temporary file, or the local file itself if it needs no copy.</returns>
+    public Task<string> FetchAsync(CancellationToken stop) => fetch.RunAsync(stop);
+
+    public void Dispose() => fetch.Dispose();
+
+    /// <returns>The disk in an archive, or else the file itself.</returns>
+    async Task<(string Path, DiskFormat Format)> ExtractAsync(string file, CancellationToken stop)
+    {
+        using var content = fetch.MayBeCompressed ? ImageFile.Open(file) : null;
+        if (format != "ova" && (content is null || !await DiskArchive.IsArchiveAsync(content)))
+        {
+            return wanted is null ? (file, Declared(format)) : throw Refusal.Invalid("--disk needs --format ova, or a zip or tar archive.");
+        }
+        var disk = fetch.Temporary("disk");
+        return (disk, await context.WithBarAsync("extracting", async progress =>
+        {
+            if (format == "ova")
+            {
+                return await new OvaArchive(file, fetch.Name, wanted, progress, stop) { Warn = context.Warn }
+                    .ExtractAsync(disk, sizeBytes);
+            }
+            await new DiskArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
+            return Declared(format);
+        }));
+    }
+}
