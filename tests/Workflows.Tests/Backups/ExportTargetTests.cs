@@ -1,8 +1,6 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.Workflows.Backups;
 
-namespace OvirtSpm.SpmNode.Tests.Cli;
+namespace OvirtSpm.Workflows.Tests.Backups;
 
 /// <summary>Where an export may put its file.</summary>
 public sealed class ExportTargetTests

@@ -1,9 +1,7 @@
-using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.Workflows.Backups;
 
-namespace OvirtSpm.SpmNode.Tests.Guests;
+namespace OvirtSpm.Workflows.Tests.Backups;
 
 /// <summary>Links, special files and unusual names in a backup directory.</summary>
 public sealed class BackupEntryTests : IDisposable

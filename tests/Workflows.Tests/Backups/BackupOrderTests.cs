@@ -1,6 +1,6 @@
 using OvirtSpm.Workflows.Backups;
 
-namespace OvirtSpm.SpmNode.Tests.Guests;
+namespace OvirtSpm.Workflows.Tests.Backups;
 
 public sealed class BackupOrderTests
 {

@@ -1,8 +1,6 @@
-using OvirtSpm.Contracts;
-using OvirtSpm.Workflows.Context;
 using OvirtSpm.Workflows.Domains;
 
-namespace OvirtSpm.SpmNode.Tests.Domains;
+namespace OvirtSpm.Workflows.Tests.Domains;
 
 public sealed class PlacementTests
 {

@@ -1,13 +1,11 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
-using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.Linux;
-using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.Workflows.Backups;
 
-namespace OvirtSpm.SpmNode.Tests.Guests;
+namespace OvirtSpm.Workflows.Tests.Backups;
 
 [Trait("suite", "formats")]
 public sealed class BackupWriterTests : IDisposable

@@ -1,8 +1,7 @@
 using System.Xml.Linq;
-using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.Workflows.Hosts;
 
-namespace OvirtSpm.SpmNode.Tests.Guests;
+namespace OvirtSpm.Workflows.Tests.Hosts;
 
 public sealed class ClusterManagerTests
 {

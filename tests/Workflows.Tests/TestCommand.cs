@@ -1,0 +1,96 @@
+namespace OvirtSpm.Workflows.Tests;
+
+/// <summary>The process that runs an operation. It can be killed at any of its requests, and then sends no further one.</summary>
+/// <param name="domains">The host's domains, which are named <c>d1</c>, <c>d2</c> and so on.</param>
+sealed class TestCommand(params TestNode[] domains)
+{
+    int points;
+
+    /// <summary>The point at which the process dies. Each request has two: before it is sent, and before its reply is read.</summary>
+    public int KilledAt { get; init; } = int.MaxValue;
+
+    public bool IsKilled => Volatile.Read(ref points) >= KilledAt;
+
+    /// <summary>The requests that reached a node, as <c>METHOD PATH</c>.</summary>
+    public System.Collections.Concurrent.ConcurrentQueue<string> Sent { get; } = new();
+
+    public WorkflowContext Context => field ??= new(Connect)
+    {
+        Domains = new([.. domains.Select((node, index) => new DomainNode($"d{index + 1}", node.Url))]),
+    };
+
+    public IReadOnlyList<string> Notes => Context.Progress.Details.Notes;
+
+    /// <summary>Kills an operation at each of its requests in turn, repeats it, and checks the result. The last run is not killed.</summary>
+    /// <param name="prepare">Fills the domains, which are empty.</param>
+    /// <param name="check">Runs after the operation has completed.</param>
+    /// <param name="checkInterrupted">Runs between the killed operation and its repetition.</param>
+    public static async Task InterruptEverywhereAsync(
+        TestNode[] domains, Func<Task> prepare, Func<WorkflowContext, Task> operation, Func<Task> check,
+        Func<Task>? checkInterrupted = null)
+    {
+        for (var point = 1; ; point++)
+        {
+            await Task.WhenAll(domains.Select(node => node.ResetAsync()));
+            await prepare();
+            var command = new TestCommand(domains) { KilledAt = point };
+            try
+            {
+                await command.RunAsync(operation);
+                if (command.IsKilled)
+                {
+                    await Task.WhenAll(domains.Select(node => node.SettleAsync()));
+                    await (checkInterrupted?.Invoke() ?? Task.CompletedTask);
+                    await operation(new TestCommand(domains).Context);
+                }
+                await check();
+            }
+            catch (Exception failed)
+            {
+                Assert.Fail($"killed at point {point}, after these requests:\n{string.Join('\n', command.Sent)}\n{failed}");
+            }
+            if (!command.IsKilled)
+            {
+                TestContext.Current.TestOutputHelper?.WriteLine($"{point - 1} interruptions");
+                Assert.True(point > 4, "the operation has hardly any requests");
+                return;
+            }
+        }
+    }
+
+    /// <summary>Whatever a killed operation throws is lost with its process.</summary>
+    public async Task RunAsync(Func<WorkflowContext, Task> operation)
+    {
+        try
+        {
+            await operation(Context);
+        }
+        catch (Exception) when (IsKilled)
+        {
+        }
+    }
+
+    public NodeClient Connect(string url, TimeSpan? timeout = null, SpmSilence? spm = null) => new(url, timeout, new Wire(this), spm);
+
+    void Pass()
+    {
+        if (Interlocked.Increment(ref points) >= KilledAt)
+        {
+            throw new KilledException();
+        }
+    }
+
+    sealed class KilledException : Exception;
+
+    sealed class Wire(TestCommand command) : DelegatingHandler(new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false })
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken stop)
+        {
+            command.Pass();
+            command.Sent.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
+            var response = await base.SendAsync(request, stop);
+            command.Pass();
+            return response;
+        }
+    }
+}

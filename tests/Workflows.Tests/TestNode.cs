@@ -1,0 +1,151 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tasks;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases;
+using OvirtSpm.Storage.Block.Spm;
+
+namespace OvirtSpm.Workflows.Tests;
+
+/// <summary>The only node of a domain on a LUN in memory: the product's API, tasks and SPM, without leases or QEMU.</summary>
+sealed class TestNode : INodeService
+{
+    public const string Name = "host1";
+
+    /// <summary>Small, so that a move has little to copy.</summary>
+    const long ExtentBytes = 4L << 20;
+
+    readonly Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    readonly Guid domain;
+    readonly MemoryLun empty;
+    readonly WebApplication server;
+    BlockStoragePool pool = null!;
+    NodeTasks tasks = null!;
+
+    TestNode(Guid domain, MemoryLun empty)
+    {
+        (this.domain, this.empty) = (domain, empty);
+        listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        listener.Listen();
+        Url = $"http://{listener.LocalEndPoint}";
+        server = ApiServer.Build(listener, this, settings: new ApiServerOptions());
+    }
+
+    public string Url { get; }
+
+    public TestTerm Term { get; private set; } = null!;
+
+    public MarkingImager Imager { get; private set; } = null!;
+
+    /// <summary>Answers a request in place of the pool, or fails it. Null leaves the request to the pool.</summary>
+    public Func<IPoolRequest, object?> Intercept { get; set; } = _ => null;
+
+    /// <summary>The hosts besides this one.</summary>
+    public List<HostReply> OtherHosts { get; } = [];
+
+    public List<GuestReply> Watched { get; } = [];
+
+    public IHostService Hosts { get; set; } = null!;
+
+    public ITaskService Tasks => tasks;
+
+    public IDiskTransfers Transfers { get; private set; } = null!;
+
+    public IGuestTasks? GuestTasks { get; set; }
+
+    public ILibvirtGuests? Libvirt { get; set; }
+
+    public IGuestDefinitions? Definitions { get; set; }
+
+    public IBackupAges? Backups { get; set; }
+
+    public IPoolHistory History => NoHistory.Instance;
+
+    /// <param name="number">Distinguishes the domains of one test.</param>
+    public static async Task<TestNode> StartAsync(int number = 1)
+    {
+        var domain = new Guid(number, 0x1111, 0x2222, [0x33, 0x33, 4, 4, 4, 4, 4, 4]);
+        var node = new TestNode(domain, await TestDomain.LunAsync(domain, ExtentBytes));
+        await node.ResetAsync();
+        await node.server.StartAsync();
+        return node;
+    }
+
+    /// <summary>Continues with an empty domain at the same address, which is much faster than starting another node.</summary>
+    public async Task ResetAsync()
+    {
+        Term = await TestDomain.LeadAsync(empty.Copy());
+        Imager = new MarkingImager(Term.Lun);
+        var identity = new HostIdentity(1, Name, "/1", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "", "test");
+        var timing = new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero);
+        var member = new Membership(Term.Domain, identity, timing, TimeProvider.System, new TestChoice());
+        var choice = new TestChoice((ulong)domain.GetHashCode());
+        pool = new BlockStoragePool(Term.Term, Term.Maps, member, Imager, choice, TimeProvider.System, new PoolCounters(), new ListLogger());
+        tasks = new NodeTasks(() => pool, new RequestIds(1, Guid.NewGuid()), TimeProvider.System);
+        Transfers = new NodeTransfers(tasks, () => pool, TimeProvider.System);
+        Intercept = _ => null;
+        Watched.Clear();
+    }
+
+    public Task<IReadOnlyList<VolumeReply>> VolumesAsync() => AskAsync(new ListVolumesRequest());
+
+    /// <summary>Waits for the SPM's tasks, which continue when their client dies.</summary>
+    public async Task SettleAsync()
+    {
+        foreach (var task in tasks.List().Where(task => task.Kind is not ("upload" or "download" or "departure")))
+        {
+            await tasks.GetAsync(task.Task, TimeSpan.FromSeconds(30));
+        }
+    }
+
+    public async Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default)
+    {
+        if (Intercept(request) is T answer)
+        {
+            return answer;
+        }
+        if (request.OnlyReads)
+        {
+            return await new LunReader(Term.Lun).AskAsync(request, progress, stop);
+        }
+        if (request is ITaskRequest { IsLong: true } work)
+        {
+            return await tasks.EndOfAsync<T>(tasks.Begin(work));
+        }
+        return await pool.AskAsync(request, progress, stop);
+    }
+
+    public StatusReply Status() => new(
+        $"{domain}", 1, Name, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
+        new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: "block");
+
+    public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(
+        [new(1, Name, "live", 1, Url, "spm", 0, "none", null, 0, Maintenance: false, "node"), .. OtherHosts]);
+
+    public IReadOnlyList<GuestReply> Guests() => Watched;
+
+    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult<string?>(null);
+
+    public EventNoticeReply Take(EventNotice notice) => throw new NotSupportedException();
+
+    public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false) =>
+        throw new NotSupportedException();
+
+    public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) => throw new NotSupportedException();
+
+    public Task<GuestReply> WatchGuestAsync(WatchGuestRequest request) => throw new NotSupportedException();
+
+    public Task<IReadOnlyList<GuestReply>> ForgetGuestAsync(string name) => throw new NotSupportedException();
+
+    public string Metrics() => "";
+
+    public async ValueTask DisposeAsync()
+    {
+        await server.StopAsync();
+        await server.DisposeAsync();
+        listener.Dispose();
+    }
+}
