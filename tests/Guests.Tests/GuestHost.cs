@@ -39,11 +39,15 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public AttachmentService? Attachments { get; private set; }
 
-    public GuestFolder Folder { get; } = new($"{directory}/guests", $"{directory}/root");
+    public ScriptedLibvirt Libvirt => field ??= new(world, $"{directory}/root");
+
+    public GuestFolder Folder => new($"{directory}/guests", $"{directory}/root") { Libvirt = Libvirt };
 
     public IReadOnlyList<ActiveVolumeReply> Active => running?.Node.Volumes.Active ?? [];
 
-    public bool IsWriter => Active.Any(volume => !volume.ReadOnly);
+    public IEnumerable<string> Written => Active.Where(volume => !volume.ReadOnly).Select(volume => volume.Volume);
+
+    public bool IsWriter => Written.Any();
 
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
         && node.Leader.Route() is not LeaderRoute.None;
@@ -183,7 +187,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
                 await ((disks.IsReady ? disks.List.All : []) switch
                 {
                     [{ IsLeaving: true }] => new OutgoingDisks(disks).FollowAsync(Qmp),
-                    [{ HasEnded: true } ended] => disks.DetachAsync(ended),
+                    [{ HasEnded: true } ended, ..] => disks.DetachAsync(ended),
                     [{ State: AttachmentState.Incoming }] => incoming.FollowAsync(Qmp),
                     _ => Task.CompletedTask,
                 });

@@ -10,20 +10,24 @@ sealed class GuestWorld : IDisposable
     public const string Disk = "d15cd15c-0000-4000-8000-000000000001";
     public const long DiskBytes = 1L << 30;
 
-    readonly DirectoryInfo directory = Directory.CreateTempSubdirectory("spm-guests-");
+    /// <summary>In memory if possible, because the nodes flush each file that they write.</summary>
+    readonly DirectoryInfo directory =
+        Directory.CreateDirectory(Path.Combine(Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath(), $"spm-{Guid.NewGuid():N}"));
+
     readonly List<string> trace = [];
     Action? crash;
     int stepsToCrash;
 
-    GuestWorld()
+    GuestWorld(ulong seed = 1)
     {
+        Choice = new TestChoice(seed);
         Scheduler = new SimScheduler(Choice);
         Spm = new GuestHost(this, 1, directory.CreateSubdirectory("1").FullName);
         Source = new GuestHost(this, 2, directory.CreateSubdirectory("2").FullName);
     }
 
-    /// <summary>Every run has the same seed, so that it takes the same steps up to its crash.</summary>
-    public TestChoice Choice { get; } = new(seed: 1);
+    /// <summary>Runs with the same seed take the same steps up to their crash.</summary>
+    public TestChoice Choice { get; }
 
     public SimScheduler Scheduler { get; }
 
@@ -43,9 +47,9 @@ sealed class GuestWorld : IDisposable
     public int Written { get; set; }
 
     /// <summary>A pool with one disk.</summary>
-    public static GuestWorld Started()
+    public static GuestWorld Started(ulong seed = 1)
     {
-        var world = new GuestWorld();
+        var world = new GuestWorld(seed);
         world.Start();
         return world;
     }
@@ -108,7 +112,7 @@ sealed class GuestWorld : IDisposable
     {
         Scheduler.Run(Scheduler.Now + TimeSpan.FromMinutes(2), () =>
         {
-            Assert.False(Spm.IsWriter && Source.IsWriter, "R10: both hosts serve the disk for writing");
+            Assert.False(Spm.Written.Intersect(Source.Written).Any(), "R10: both hosts serve a disk for writing");
             return done();
         });
         Assert.True(done(), $"timed out waiting for {what}");

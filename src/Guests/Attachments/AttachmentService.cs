@@ -242,7 +242,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         catch
         {
             list.Update([wanted], failed => failed with { HasEnded = true });
-            await EndAsync(wanted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await EndAsync(wanted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             throw;
         }
     }

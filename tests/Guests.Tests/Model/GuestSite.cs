@@ -1,0 +1,163 @@
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.Guests.Tests.Model;
+
+/// <summary>Two hosts with a scripted libvirt, three disks, and what users, libvirt and its hook do to the guest <c>vm</c>.</summary>
+sealed class GuestSite : IDisposable
+{
+    public const string Uuid = "11111111-2222-4333-8444-555555555555";
+
+    public static readonly string[] Disks =
+        [GuestWorld.Disk, "d15cd15c-0000-4000-8000-000000000002", "d15cd15c-0000-4000-8000-000000000003"];
+
+    SegmentTable? volume;
+
+    public GuestSite(ulong seed = 1)
+    {
+        World = GuestWorld.Started(seed);
+        foreach (var disk in Disks[1..])
+        {
+            World.Await(World.Spm.CallAsync(node => node.AskAsync(new CreateVolumeRequest(disk, Image: disk, 1 << 20, "cow", null))));
+        }
+        foreach (var host in World.Hosts)
+        {
+            host.Libvirt.IsReachable = true;
+            Announce(host);
+        }
+    }
+
+    public GuestWorld World { get; }
+
+    public static string Xml(string description, string disk, string os = "<os firmware='efi'/>") => $"""
+        <domain><name>vm</name><uuid>{Uuid}</uuid><description>{description}</description>{os}<devices>
+        <tpm><backend type='emulator'/></tpm>{DiskXml("vda", disk)}</devices></domain>
+        """;
+
+    public static string DiskXml(string target, string disk) =>
+        $"<disk device='disk'><driver name='qemu'/><source image='{disk}'/><target dev='{target}'/></disk>";
+
+    /// <summary>The NVRAM and the TPM.</summary>
+    public static string[] FilesOf(GuestHost host) =>
+    [
+        $"{host.Folder.Root}/var/lib/libvirt/qemu/nvram/vm_VARS.fd",
+        $"{host.Folder.Root}/var/lib/libvirt/swtpm/{Uuid}/tpm2/tpm2-00.permall",
+    ];
+
+    public static string?[] FirmwareOf(GuestHost host) =>
+        [.. FilesOf(host).Select(file => File.Exists(file) ? File.ReadAllText(file) : null)];
+
+    public static DomainXml? DefinedOn(GuestHost host) => host.Libvirt.Defined.FirstOrDefault(domain => $"{domain.Uuid}" == Uuid);
+
+    public static List<GuestArchive> KeptOn(GuestHost host) => Directory.Exists($"{host.Folder.Location}/kept")
+        ? [.. Directory.GetFiles($"{host.Folder.Location}/kept", "*.tar").Select(file => GuestArchive.Read(File.ReadAllBytes(file)))] : [];
+
+    public void Dispose() => World.Dispose();
+
+    public DefinitionStepReply Step(GuestHost host, DefinitionStep step) =>
+        World.Await(host.CallAsync(node => node.Definitions!.StepAsync(step)));
+
+    public DefinitionStepReply Step(GuestHost host, DefinitionAction action, string? xml = null) => Step(host, new(action, "vm", xml));
+
+    /// <summary>Replaces the image UUIDs with the host's paths.</summary>
+    public DomainXml Render(GuestHost host, DomainXml domain)
+    {
+        var sources = Step(host, new(DefinitionAction.Sources, "", $"{domain.Root}")).Disks!.ToDictionary(one => one.Target);
+        return PortableXml.Edit(domain, copy =>
+            copy.Disks.ToList().ForEach(disk => disk.Element.ReplaceWith(System.Xml.Linq.XElement.Parse(sources[disk.Target].Local))));
+    }
+
+    /// <summary>As <c>spm guest start</c>.</summary>
+    public DefinitionReply Start(GuestHost host)
+    {
+        Step(host, DefinitionAction.Define);
+        return Boot(host, DefinedOn(host)!);
+    }
+
+    /// <summary>As <c>virsh start</c>.</summary>
+    public DefinitionReply Boot(GuestHost host, DomainXml domain)
+    {
+        var guest = Prepare(host, domain);
+        host.Libvirt.Run(domain);
+        return guest;
+    }
+
+    /// <summary>The hook's call before QEMU starts. If it fails, libvirt releases the domain.</summary>
+    public DefinitionReply Prepare(GuestHost host, DomainXml domain)
+    {
+        try
+        {
+            return Step(host, Hook(host, "prepare", $"{domain.Root}").Next!.Value, $"{domain.Root}").Guest!;
+        }
+        catch (Refusal)
+        {
+            _ = Record.Exception(() => Release(host));
+            throw;
+        }
+    }
+
+    public void Stop(GuestHost host)
+    {
+        host.Libvirt.Exit();
+        Release(host);
+    }
+
+    public void Release(GuestHost host) => Hook(host, "release", Xml("", Disks[0]));
+
+    /// <summary>The guest dies, and its disks are released without a last save, as by fencing.</summary>
+    public void Fence(GuestHost host)
+    {
+        host.Libvirt.Exit();
+        World.Await(host.CallAsync(async _ =>
+        {
+            foreach (var attachment in host.Attachments!.List.All)
+            {
+                await host.Attachments.DetachAsync(attachment);
+            }
+            return host;
+        }));
+    }
+
+    public LibvirtReply Hook(GuestHost host, string operation, string xml) =>
+        World.Await(host.CallAsync(node => node.Libvirt!.HookAsync(new(operation, xml))));
+
+    public void Wait(int seconds)
+    {
+        var until = World.Scheduler.Now + TimeSpan.FromSeconds(seconds);
+        World.RunUntil(() => World.Scheduler.Now >= until, "time to pass");
+    }
+
+    /// <summary>Reads the record from the LUN, without a node.</summary>
+    public GuestRecord? Stored()
+    {
+        var domain = PoolDomain.OpenAsync(World.Lun).Result;
+        var view = LunReader.ViewAsync(domain).Result;
+        if (DefinitionStore.In(view.Volumes).FirstOrDefault() is { } found)
+        {
+            volume = domain.Devices.Table(view.Group, view.Group.Find(found.Name)!);
+            return GuestRecord.ReadAsync(volume).Result;
+        }
+        // The test's imager wipes only the first block of a volume, so the next one would inherit the second half.
+        if (volume?.FirstPiece(GuestRecord.HalfBytes, 512) is { } sector)
+        {
+            sector.Device.WriteAsync(sector.DeviceOffsetBytes, new byte[512]).AsTask().Wait();
+        }
+        volume = null;
+        return null;
+    }
+
+    /// <summary>A node that has restarted must do this again.</summary>
+    public void Announce(GuestHost host) => World.Await(host.CallAsync(async _ =>
+    {
+        var (member, id) = (host.Attachments!.Host.Membership, host.Attachments.Host.Id);
+        await new MemberRecordStore(member.ControlArea).PublishAsync(id, sequence => new MemberRecord(
+            member.ControlArea.Superblock.Pool, id, member.Generation, sequence, member.Identity.MachineId, new string('A', 64), "", 0,
+            FollowsStorageChanges: true) { KeepsGuests = true });
+        return id;
+    }));
+}

@@ -1,0 +1,261 @@
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.Guests.Tests.Model;
+
+/// <summary>Random steps of users, the guest and failures on two hosts. Any request may be refused, or lose its node.</summary>
+sealed class GuestWalk
+{
+    readonly GuestSite site;
+    readonly GuestWorld world;
+    readonly GuestModel model;
+    readonly TestChoice choice;
+    readonly List<string> steps = [];
+
+    GuestWalk(GuestSite site, ulong seed) => (this.site, world, model, choice) = (site, site.World, new(site), new(seed));
+
+    Action<GuestHost>[] Steps =>
+    [
+        Start, Start, Start, Start, StartWithVirsh, Stop, Stop, WriteFirmware, WriteFirmware, WriteFirmware, Wait, Fence,
+        Register, Register, RegisterFile, Edit, ExchangeDisk, EditFirmware, Undefine, Unregister, InstallNamesake, FailMigration,
+    ];
+
+    /// <returns>The violated rule and the steps that led to it; null if all rules held.</returns>
+    public static string? Run(ulong seed, int count)
+    {
+        using var site = new GuestSite(seed);
+        var walk = new GuestWalk(site, seed);
+        try
+        {
+            walk.Run(count);
+            return null;
+        }
+        catch (Xunit.Sdk.XunitException violated)
+        {
+            return $"seed {seed}: {violated.Message}\n  {string.Join("\n  ", walk.steps.TakeLast(25))}";
+        }
+    }
+
+    void Run(int count)
+    {
+        Register(world.Source);
+        for (var step = 0; step < count; step++)
+        {
+            var host = Pick(world.Hosts);
+            Take(site.Stored() is null ? Register : Pick(Steps), host);
+            model.Check();
+        }
+        Array.ForEach(world.Hosts, Fence);
+        var last = Pick(world.Hosts);
+        Undefine(last);
+        var failure = Record.Exception(() =>
+        {
+            if (site.Stored() is null)
+            {
+                Register(last);
+            }
+            Start(last);
+        });
+        Assert.True(failure is null, $"H10: the guest does not start after fencing: {failure?.Message}");
+        model.Check();
+    }
+
+    void Take(Action<GuestHost> step, GuestHost host)
+    {
+        steps.Add($"{step.Method.Name} on {host.Address}");
+        var hasCrashed = false;
+        if (choice.Pick(12, "crash") == 0)
+        {
+            world.CrashAt(1 + choice.Pick(6, "crash point"), () =>
+            {
+                hasCrashed = true;
+                host.KillNode();
+            });
+        }
+        try
+        {
+            step(host);
+        }
+        catch (Refusal refused)
+        {
+            steps[^1] += $": {refused.Message}";
+        }
+        world.CancelCrash();
+        if (hasCrashed)
+        {
+            steps[^1] += " (its node was killed)";
+            world.Settle();
+            site.Announce(host);
+            // The node notices by itself that a guest has stopped.
+            foreach (var idle in world.Hosts.Where(one => one.Libvirt.Running is null))
+            {
+                site.Release(idle);
+            }
+        }
+    }
+
+    T Pick<T>(T[] all) => all[choice.Pick(all.Length, "step")];
+
+    GuestHost Other(GuestHost host) => world.Hosts.Single(other => other != host);
+
+    void Start(GuestHost host)
+    {
+        site.Step(host, DefinitionAction.Define);
+        StartWithVirsh(host);
+    }
+
+    void StartWithVirsh(GuestHost host)
+    {
+        if (host.Libvirt.Running is null && GuestSite.DefinedOn(host) is { } domain)
+        {
+            site.Boot(host, domain);
+            var (expected, found) = (model.Expected, GuestSite.FirmwareOf(host));
+            Assert.True(expected?.SequenceEqual(found) != false, $"H6: the guest has started with {string.Join(' ', found)}");
+            // libvirt creates what is missing.
+            Enumerable.Range(0, found.Length).Where(part => found[part] is null).ToList().ForEach(part => Write(host, part));
+            model.Expected = GuestSite.FirmwareOf(host);
+        }
+    }
+
+    void Stop(GuestHost host)
+    {
+        if (host.Libvirt.Running is not null)
+        {
+            site.Stop(host);
+        }
+    }
+
+    void Fence(GuestHost host)
+    {
+        if (host.Libvirt.Running is not null)
+        {
+            world.CancelCrash();
+            model.Expected = null;
+            site.Fence(host);
+        }
+    }
+
+    void Wait(GuestHost host) => site.Wait(host.Libvirt.Running is null ? 1 : 11);
+
+    void WriteFirmware(GuestHost host)
+    {
+        if (host.Libvirt.Running is not null)
+        {
+            var part = choice.Pick(2, "part");
+            model.Supersede(GuestSite.FirmwareOf(host)[part]);
+            Write(host, part);
+            model.Expected = GuestSite.FirmwareOf(host);
+        }
+    }
+
+    void EditFirmware(GuestHost host)
+    {
+        if (host.Libvirt.Running is null)
+        {
+            Write(host, choice.Pick(2, "part"));
+            model.ForgiveLosses();
+            model.Expected = null;
+        }
+    }
+
+    void Write(GuestHost host, int part)
+    {
+        var value = model.NewValue("firmware");
+        ScriptedLibvirt.Write(GuestSite.FilesOf(host)[part], value);
+        model.Need(value);
+    }
+
+    void Register(GuestHost host)
+    {
+        if (site.Stored() is null)
+        {
+            model.Expected = null;
+            host = world.Hosts.FirstOrDefault(one => one.Libvirt.Running is not null) ?? host;
+            if (GuestSite.DefinedOn(host) is null)
+            {
+                host.Libvirt.Undefine("vm");
+                Define(host, DomainXml.Parse(GuestSite.Xml("", GuestSite.Disks[0])));
+            }
+        }
+        site.Step(host, DefinitionAction.Register);
+    }
+
+    void RegisterFile(GuestHost host)
+    {
+        site.Step(host, DefinitionAction.Find);
+        var (file, description) = (DomainXml.Parse(host.Folder.Read("vm.xml")!), model.NewValue("definition"));
+        file.Root.SetElementValue("description", description);
+        site.Step(host, DefinitionAction.Register, $"{file.Root}");
+        model.Need(description);
+    }
+
+    void Edit(GuestHost host)
+    {
+        if (GuestSite.DefinedOn(host) is { } domain)
+        {
+            Define(host, domain);
+        }
+    }
+
+    void Define(GuestHost host, DomainXml domain)
+    {
+        var description = model.NewValue("definition");
+        host.Libvirt.Define(site.Render(host, PortableXml.Edit(domain, copy => copy.Root.SetElementValue("description", description))));
+        model.ForgiveLosses();
+        model.Need(description);
+    }
+
+    /// <summary>As <c>spm guest detach</c> and <c>attach</c>, without a change to a running guest.</summary>
+    void ExchangeDisk(GuestHost host)
+    {
+        site.Step(host, DefinitionAction.Define);
+        var disk = XElement.Parse(GuestSite.DiskXml("vda", Pick(GuestSite.Disks)));
+        host.Libvirt.Define(site.Render(host, PortableXml.Edit(GuestSite.DefinedOn(host)!, copy => copy.Disks[0].Element.ReplaceWith(disk))));
+        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vda"]));
+    }
+
+    void Undefine(GuestHost host)
+    {
+        if (host.Libvirt.Running is null)
+        {
+            host.Libvirt.Undefine("vm");
+            GuestSite.FilesOf(host).Where(File.Exists).ToList().ForEach(File.Delete);
+            model.ForgiveLosses();
+        }
+    }
+
+    void Unregister(GuestHost host) => site.Step(host, DefinitionAction.Unregister);
+
+    /// <summary>Another guest gets the name, and with it the NVRAM's path.</summary>
+    void InstallNamesake(GuestHost host)
+    {
+        if (host.Libvirt.Running is not null)
+        {
+            return;
+        }
+        Undefine(host);
+        host.Libvirt.Define(DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid></domain>"));
+        Write(host, part: 0);
+        model.Expected = null;
+        var before = GuestSite.FirmwareOf(host)[0];
+        _ = Record.Exception(() => Unregister(host));
+        Assert.True(before == GuestSite.FirmwareOf(host)[0], "H11: another guest's variables were replaced");
+        host.Libvirt.Undefine("vm");
+    }
+
+    /// <summary>The destination's files are overwritten, and the guest stays on its source.</summary>
+    void FailMigration(GuestHost host)
+    {
+        if (Other(host).Libvirt.Running is not { } running)
+        {
+            return;
+        }
+        site.Step(host, DefinitionAction.Find);
+        var arriving = DomainXml.Parse($"{running.Root}".Replace(Other(host).SocketOf("")[..^5], host.SocketOf("")[..^5]));
+        site.Hook(host, "migrate", $"{arriving.Root}");
+        site.Prepare(host, arriving);
+        Array.ForEach(GuestSite.FilesOf(host), file => ScriptedLibvirt.Write(file, "blank"));
+        site.Release(host);
+    }
+}
