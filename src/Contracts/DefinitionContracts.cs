@@ -114,9 +114,14 @@ public sealed record DefinitionStepReply(
 {
     public IReadOnlyList<GuestUserReply>? Users { get; init; }
 
+    public IReadOnlyList<StoredGuestReply>? Records { get; init; }
+
     /// <summary>What an exported archive lacks.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 }
+
+/// <param name="Host">The host that runs the guest, or ran it last.</param>
+public sealed record StoredGuestReply(string Xml, string? Host);
 
 /// <summary>A guest that depends on a domain, as one host sees it.</summary>
 /// <param name="Disks">The pool's disks in its record, in libvirt's definition, and in its running or saved state.</param>

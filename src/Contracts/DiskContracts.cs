@@ -28,7 +28,14 @@ public sealed record DiskSnapshotReply(string Name, string Volume, string State,
     public string? Part { get; init; }
 }
 
-public sealed record DefinedGuestReply(string Guest, string Host);
+/// <param name="Host">The host whose libvirt has the guest; for a guest that is only registered, the host that ran it last.</param>
+public sealed record DefinedGuestReply(string Guest, string Host)
+{
+    public const string Registered = "registered";
+
+    /// <summary><c>defined</c>, <c>running</c>, <c>saved</c>, or <c>registered</c> if no libvirt has the guest.</summary>
+    public string? State { get; init; }
+}
 
 /// <summary>An operation that any node accepts, whether the disks are in use or not.</summary>
 public abstract record DiskRequest

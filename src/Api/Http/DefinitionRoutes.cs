@@ -42,7 +42,7 @@ static class DefinitionRoutes
     {
         var reply = await guests.StepAsync(step);
         if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
-            or DefinitionAction.Receive or DefinitionAction.Drop)
+            or DefinitionAction.Receive or DefinitionAction.Drop or DefinitionAction.BeginRollback or DefinitionAction.EndRollback)
         {
             var what = $"guest {step.Action.ToString().ToLowerInvariant()} '{reply.Guest?.Name ?? step.Guest}'";
             Audit.Describe(http.HttpContext, what);

@@ -20,6 +20,8 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
     {
         null => throw Refusal.Damaged($"the stored definition of guest '{Name}' is damaged or incomplete. Run 'spm guest register {Word}' "
             + "on the host that ran it last, or unregister it and restore it from a backup."),
+        { IsRollingBack: true } => throw Refusal.Conflict($"guest '{Name}' is being restored from a backup. If that was interrupted, "
+            + "repeat 'spm guest restore' with --in-place."),
         { IsMoving: true } => throw Refusal.Conflict($"the definition of guest '{Name}' is moving to another domain. If that move was "
             + $"interrupted, repeat it for volume {Volume.Name}."),
         _ => Record,

@@ -43,6 +43,31 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
+    /// <returns>Null if a disk was not found.</returns>
+    public async Task<DomainXml?> TryRenderAsync(DomainXml portable)
+    {
+        try
+        {
+            return await RenderAsync(portable, null);
+        }
+        catch (Refusal missing) when (missing.Code == RefusalCode.NotFound)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The pool's disks in a definition of either form, with the volumes of this domain that they name.</summary>
+    public IEnumerable<UsedDiskReply> UsedBy(DomainXml domain, IReadOnlyList<VolumeInfo> all, DiskMap map)
+    {
+        var byPath = poolDisks.Of(domain).ToDictionary(disk => disk.Xml);
+        foreach (var disk in domain.Disks.Where(disk => MayBeInPool(disk) || byPath.ContainsKey(disk)))
+        {
+            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, map) : null;
+            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.TopOf(own, all, map) : null;
+            yield return new UsedDiskReply(disk.Target, disk.ReadOnly, top?.Name);
+        }
+    }
+
     /// <returns>The disks by target, each with the address of its node; null for this one.</returns>
     public async Task<Dictionary<string, (DiskSourceReply Source, string? Node)>> ResolveAsync(
         DomainXml domain, IReadOnlyList<VolumeInfo>? all = null, bool withWriters = false)
@@ -70,7 +95,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var (byPath, found) = (poolDisks.Of(domain), new List<DiskSourceReply>());
         foreach (var disk in domain.Disks)
         {
-            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, all)
+            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, DiskMap.Of(all))
                 : byPath.FirstOrDefault(one => one.Xml == disk && one.Above == 0) is { } own ? DomainDisks.TopOf(own, all) : null;
             // The copy of an unfinished move is not the disk yet.
             if (top is { Slot: not null, Tags: { IsUsable: true, MovedFrom: null } } && top.Mark?.Kind != LiveKind.Arrival)
@@ -108,9 +133,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
 
     /// <remarks>Earlier releases recorded no id for a disk that shares its image, so only its alias identifies it.</remarks>
-    static VolumeInfo? Find(DomainDisk disk, Guid image, IReadOnlyList<VolumeInfo> all)
+    static VolumeInfo? Find(DomainDisk disk, Guid image, DiskMap disks)
     {
-        var (disks, source) = (DiskMap.Of(all), disk.Element.Element("source")!);
+        var source = disk.Element.Element("source")!;
         if (Guid.TryParse((string?)source.Attribute("disk"), out var id))
         {
             return disks.FindAddress(id) is { } volume ? disks.TopOf(volume) : null;

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using System.Xml.Linq;
 using OvirtSpm.Linux.Processes;
 
@@ -9,6 +10,10 @@ namespace OvirtSpm.Guests.Definitions;
 sealed record FirmwareFiles(string? Nvram, string? Tpm)
 {
     const UnixFileMode Traversable = PrivateFile.Mode | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    /// <summary>The parts of <see cref="FirmwareState.Parts"/> that the guest has.</summary>
+    [JsonIgnore]
+    public IEnumerable<string> Parts => FirmwareState.Parts.Where(part => (part == FirmwareState.Nvram ? Nvram : Tpm) is not null);
 
     /// <param name="root">The prefix of all paths.</param>
     public static FirmwareFiles Of(DomainXml domain, string root)
@@ -60,27 +65,24 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
     public FirmwareState Read(bool flushes = false) =>
         new(Paths().Select(file => KeyValuePair.Create(file.Name, ReadFile(file.Path, flushes))));
 
-    /// <summary>Replaces the NVRAM and the TPM, as far as the state has them.</summary>
-    public void Write(FirmwareState state)
+    /// <summary>Replaces the NVRAM or the TPM. Files that the state does not have are deleted.</summary>
+    public void Write(string part, FirmwareState state)
     {
-        foreach (var (name, path) in Paths())
+        foreach (var (name, path) in Paths().Where(file => FirmwareState.IsOf(file.Name, part)))
         {
             if (state.Files.TryGetValue(name, out var content))
             {
-                if (!content.AsSpan().SequenceEqual(ReadFile(path, flushes: true)))
-                {
-                    CreateFolder(Path.GetDirectoryName(path)!);
-                    FileReplacement.Write(path, content, PrivateFile.Mode, replace: true);
-                }
+                CreateFolder(Path.GetDirectoryName(path)!);
+                FileReplacement.Write(path, content, PrivateFile.Mode, replace: true);
             }
-            else if (name != FirmwareState.Nvram && state.HasTpm && File.Exists(path))
+            else if (File.Exists(path))
             {
                 File.Delete(path);
             }
         }
     }
 
-    static bool HasForeignNvram(DomainXml domain) =>
+    public static bool HasForeignNvram(DomainXml domain) =>
         domain.Root.Elements("os").Elements("nvram").Attributes("type").Any(type => type.Value != "file");
 
     static bool HasForeignTpm(DomainXml domain) => PortableXml.EmulatedTpms(domain.Root).Elements("source").Any()
@@ -89,7 +91,7 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
     static string? GivenPath(XElement? nvram) =>
         ((string?)nvram?.Element("source")?.Attribute("file") ?? nvram?.Value.Trim()) is { Length: > 0 } path ? path : null;
 
-    static string? FormatOf(DomainXml domain) => domain.Root.Element("os") is { } os
+    public static string? FormatOf(DomainXml domain) => domain.Root.Element("os") is { } os
         ? (string?)(os.Element("nvram")?.Attribute("format") ?? os.Element("loader")?.Attribute("format")) : null;
 
     static string DefaultNvram(DomainXml domain) =>
@@ -97,7 +99,7 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
 
     IEnumerable<(string Name, string Path)> Paths() =>
         from name in FirmwareState.Names
-        let path = name == FirmwareState.Nvram ? Nvram : Tpm is null ? null : Path.Combine(Tpm, name[FirmwareState.Tpm.Length..])
+        let path = name == FirmwareState.Nvram ? Nvram : Tpm is null ? null : Path.Combine(Tpm, name[(FirmwareState.Tpm.Length + 1)..])
         where path is not null
         select (name, path);
 

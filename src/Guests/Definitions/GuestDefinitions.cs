@@ -18,14 +18,21 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestRuns runs;
     readonly LocalDefinitions local;
     readonly Registration registration;
+    readonly GuestRestoration restoration;
+    readonly RunDisks runDisks;
     readonly GuestInventory inventory;
+    readonly GuestExport export;
 
     public GuestDefinitions(AttachmentService disks, DomainDisks poolDisks, OtherDomains others, GuestFolder folder)
     {
         (host, this.folder, store, sources) = (disks.Host, folder, new(disks), new(disks, poolDisks, others));
-        (locator, runs, local) = (new(store, others), new(disks, store, sources, folder), new(sources, folder));
-        registration = new(store, locator, sources, runs, local, folder);
-        inventory = new(host, store, folder);
+        (locator, runDisks) = (new(store, others), new(disks, sources));
+        var kept = new KeptGuests(folder, host.Log);
+        var gate = new DefinitionGate(sources, runDisks, kept, folder);
+        (runs, local) = (new(disks, store, sources, runDisks, kept, folder), new(sources, kept, folder));
+        registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
+        restoration = new(store, locator, sources, runDisks, gate, kept, folder);
+        (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, folder);
     }
 
@@ -42,7 +49,11 @@ sealed class GuestDefinitions : IGuestDefinitions
         var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;
         try
         {
-            await (folder.HasProcess(defined.Name) ? Task.CompletedTask : Virsh.RunAsync("start", $"{defined.Uuid}"));
+            if (!folder.HasProcess(defined.Name))
+            {
+                await Virsh.RunAsync("start", $"{defined.Uuid}");
+                defined = runs.NotesOf(defined.Uuid).AddTo(defined);
+            }
         }
         catch (Refusal refused) when (refused.Message.Split("spm: ", 2) is [_, var fromHook])
         {
@@ -73,6 +84,28 @@ sealed class GuestDefinitions : IGuestDefinitions
         }
     }
 
+    /// <summary>H10: removes an unplugged disk from its guest's run. Call this before the disk is detached.</summary>
+    /// <returns>False if the disk must stay attached for now.</returns>
+    public async Task<bool> TryReleaseAsync(Attachment unplugged)
+    {
+        // A disk that has moved to another domain is not active here, and still belongs to the run.
+        if (unplugged.State != AttachmentState.Writer || host.Find(unplugged.Volume) is null
+            || LibvirtAddress.DomainOf(unplugged.Guest) is not { } guest || !runs.IsOpen(guest))
+        {
+            return true;
+        }
+        try
+        {
+            await StepAsync(new(DefinitionAction.ReleaseDisk, $"{guest}", Names: [$"{unplugged.Disk}"]));
+            return true;
+        }
+        catch (Refusal refused)
+        {
+            DiagnosticLog.Tasks.Debug($"volume {unplugged.Volume} stays attached: {refused.Message}");
+            return false;
+        }
+    }
+
     /// <summary>Saves a disk that was just added to a libvirt domain, or removed from it.</summary>
     public async Task<PlugDiskReply> FollowAsync(PlugDiskReply changed)
     {
@@ -86,6 +119,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
     {
         step = step with { Guest = (step.Guest ?? "").Trim() };
+        var notes = new GuestNotes();
         switch (step.Action)
         {
             case DefinitionAction.Sources:
@@ -94,22 +128,29 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return new(Use: Guid.TryParse(step.Guest, out var uuid) ? sources.OwnUse(uuid) : null);
             case DefinitionAction.Owners:
                 return new(Names: await inventory.OwnersAsync(step.Names ?? []));
+            case DefinitionAction.Users:
+                return new() { Users = await inventory.UsersAsync() };
+            case DefinitionAction.Records:
+                return new() { Records = await inventory.RecordsAsync() };
+            case DefinitionAction.ProbeDisk when step.Names is [var disk]:
+                await runDisks.ProbeAsync(disk);
+                return new();
             case DefinitionAction.CheckVacancy:
-                await registration.RequireVacancyAsync(XmlOf(step));
+                await restoration.RequireVacancyAsync(XmlOf(step));
                 return new();
             case DefinitionAction.Register:
                 var registered = await registration.RegisterAsync(step);
                 await StepAsync(new(DefinitionAction.Find, registered.Name, Direct: true));
                 return new(registered);
             case DefinitionAction.Restore:
-                return await PublishAsync(await registration.RestoreAsync(GuestArchive.Read(step.Data)));
+                return await PublishAsync(await restoration.RestoreAsync(GuestArchive.Read(step.Data), notes), notes);
             case DefinitionAction.Receive:
                 var record = GuestRecord.Parse(step.Data) ?? throw Refusal.Invalid("the data is not the record of a guest.");
-                return await PublishAsync(await registration.ReceiveAsync(record));
+                return await PublishAsync(await restoration.ReceiveAsync(record));
         }
         return await locator.FindAsync(step.Guest, step.Direct) switch
         {
-            { Own: { } own } => await ServeAsync(step, own),
+            { Own: { } own } => await ServeAsync(step, own, notes),
             { Node: { } node } => await OtherDomains.AskAsync(node, step),
             _ => await ServeUnregisteredAsync(step),
         };
@@ -117,13 +158,13 @@ sealed class GuestDefinitions : IGuestDefinitions
 
     static DomainXml XmlOf(DefinitionStep step) => DomainXml.Parse(step.Xml ?? "");
 
-    async Task<DefinitionStepReply> PublishAsync(RegisteredGuest guest)
+    async Task<DefinitionStepReply> PublishAsync(RegisteredGuest guest, GuestNotes? notes = null)
     {
         await Upkeep.PublishAsync(guest);
-        return new(guest.Describe());
+        return new(notes?.AddTo(guest.Describe()) ?? guest.Describe());
     }
 
-    async Task<DefinitionStepReply> ServeAsync(DefinitionStep step, RegisteredGuest guest)
+    async Task<DefinitionStepReply> ServeAsync(DefinitionStep step, RegisteredGuest guest, GuestNotes notes)
     {
         switch (step.Action)
         {
@@ -132,18 +173,31 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Begin:
                 // A manager that repeats a refused start then finds the current XML.
                 await Upkeep.PublishAsync(guest);
-                return new((await runs.BeginAsync(guest, XmlOf(step))).Describe());
+                guest = await runs.BeginAsync(guest, XmlOf(step));
+                return new(runs.NotesOf(guest.Uuid).AddTo(guest.Describe()));
             case DefinitionAction.Arrive:
                 return await PublishAsync(await runs.ArriveAsync(guest, XmlOf(step)));
             case DefinitionAction.End:
                 await runs.TendAsync(guest);
                 return new();
             case DefinitionAction.Define:
-                return new(guest.Describe() with { Warnings = await local.DefineAsync(guest) ? [DefinitionUpkeep.EditAdvice(guest)] : [] });
+                if (await local.DefineAsync(guest, notes))
+                {
+                    notes.Warnings.Add(DefinitionUpkeep.EditAdvice(guest));
+                }
+                return new(notes.AddTo(guest.Describe()));
             case DefinitionAction.SetDisk when step.Names is [var target]:
-                return await PublishAsync(await registration.SetDiskAsync(guest, target));
+                return await PublishAsync(await registration.SetDiskAsync(guest, target, notes), notes);
+            case DefinitionAction.ReleaseDisk when step.Names is [var disk] && Guid.TryParse(disk, out var id):
+                await runs.ChangeDisksAsync(guest, held => held.Except([id]));
+                return new();
+            case DefinitionAction.BeginRollback:
+                guest = await restoration.BeginRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
+                return new(notes.AddTo(guest.Describe()), guest.Record!.Format());
+            case DefinitionAction.EndRollback:
+                return await PublishAsync(await restoration.EndRollbackAsync(guest, GuestArchive.Read(step.Data), notes), notes);
             case DefinitionAction.Export:
-                return new(Data: new GuestArchive(guest.Definition, runs.NewestOf(guest)).Format());
+                return await export.ExportAsync(guest);
             case DefinitionAction.Unregister:
                 var removed = await registration.UnregisterAsync(guest);
                 await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing
@@ -151,9 +205,10 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return new(removed);
             case DefinitionAction.Leave or DefinitionAction.Stay:
                 var isMoving = step.Action == DefinitionAction.Leave;
-                guest = await store.ChangeAsync(guest, now => (now.Record ?? now.Valid) with { IsMoving = isMoving });
+                guest = await store.ChangeAsync(guest, now =>
+                    (now.Record is { IsRollingBack: false } movable ? movable : now.Valid) with { IsMoving = isMoving });
                 return new(Data: guest.Record!.Format());
-            case DefinitionAction.Drop when guest.Record is { IsMoving: true }:
+            case DefinitionAction.Drop when guest.Record is { IsMoving: true, IsRollingBack: false }:
                 await store.DeleteAsync(guest);
                 return new();
             default:
@@ -172,17 +227,11 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.End when Guid.TryParse(step.Guest, out var uuid):
                 runs.Close(uuid);
                 return new();
-            case DefinitionAction.Find or DefinitionAction.Begin or DefinitionAction.Arrive or DefinitionAction.SetDisk:
+            case DefinitionAction.Find or DefinitionAction.Begin or DefinitionAction.Arrive or DefinitionAction.SetDisk
+                or DefinitionAction.ReleaseDisk:
                 return new();
             case DefinitionAction.Export:
-                var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
-                if (!known.Contains(step.Guest))
-                {
-                    return new();
-                }
-                var portable = await sources.MakePortableAsync(await local.ReadAsync(step.Guest));
-                var archive = new GuestArchive(portable, FirmwareFiles.Of(portable, folder.Root).Read());
-                return new(Data: archive.Format()) { Warnings = FirmwareFiles.Unlocated(portable) };
+                return await export.ExportUnregisteredAsync(step.Guest);
             default:
                 throw Refusal.NotFound($"no guest '{step.Guest}' is registered. 'spm guest list --all' shows the guests.");
         }

@@ -8,6 +8,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks><code>
 /// NAME.xml        the definition with this host's paths, for Pacemaker
 /// .UUID.run       this host's part in the guest's last run here
+/// kept/           the archives of <see cref="KeptGuests"/>
 /// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
 /// </code></remarks>
 /// <param name="PrivateRoot">The prefix of libvirt's paths while the node has no libvirt; empty for the host's services.</param>
@@ -28,6 +29,25 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
 
     /// <summary>Whether the guest has a QEMU on this host. libvirt is not asked, because it may be waiting for the hook.</summary>
     public bool HasProcess(string name) => File.Exists($"{Root}/run/libvirt/qemu/{name}.pid");
+
+    public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
+
+    /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>
+    public void RefuseRegistered(DomainXml starting)
+    {
+        if (PortableXml.RevisionOf(starting) is not null)
+        {
+            throw Refusal.Conflict($"guest '{starting.Name}' is registered, but its definition has no disk of the pool, or no node has "
+                + "supplied its firmware state. Start this host's node, or upgrade it, and run "
+                + $"'spm guest start {Shell.Word(starting.Name)}'.");
+        }
+        if (LibvirtFiles.In(Location, "*.xml").Find(published => published.Uuid == starting.Uuid) is { Name: var name })
+        {
+            throw Refusal.Conflict($"guest '{name}' is registered, but this definition has none of its disks in the pool, so it could "
+                + $"run twice. Start it with 'spm guest start {Shell.Word(name)}'. If it is not registered any more, delete "
+                + $"{Path.Combine(Location, name)}.xml.");
+        }
+    }
 
     public string? Read(string file) => Path.Combine(Location, file) is var path && File.Exists(path) ? File.ReadAllText(path) : null;
 

@@ -1,12 +1,14 @@
-using System.Xml;
-using System.Xml.Linq;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Lists guests, for users and for backups.</summary>
-sealed class GuestInventory(LiveHost host, DefinitionStore store, GuestFolder folder)
+sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources sources, OtherDomains others, GuestFolder folder)
 {
+    /// <summary>Less than other hosts wait for this one's answer.</summary>
+    static readonly TimeSpan RecordsTimeout = TimeSpan.FromSeconds(3);
+
     public async Task<IReadOnlyList<DefinitionReply>> ListAsync()
     {
         if (await store.ReadAllAsync(await host.Volumes.ReadAsync()) is not [_, ..] guests)
@@ -25,48 +27,65 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, GuestFolder fo
         ];
     }
 
-    /// <summary>The UUIDs of the guests that mention one of the images, whether they are registered or known only to libvirt.</summary>
+    /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>
+    public async Task<List<GuestUserReply>> UsersAsync() => await UsersAsync(await host.Volumes.ReadAsync());
+
+    /// <summary>The UUIDs of the guests that use one of the images. Commands of earlier releases ask for them.</summary>
     public async Task<List<string>> OwnersAsync(IReadOnlyList<string> images)
     {
         var all = await host.Volumes.ReadAsync();
-        var disks = DiskMap.Of(all);
-        var ids = all.Where(volume => images.Contains($"{volume.Slot?.Image}"))
-            .SelectMany(volume => new[] { volume.Name, $"{disks.AddressOf(volume)}" }).Concat(images).ToList();
-        // The published files cover the guests of other domains. Reading libvirt's files saves a virsh call for each of its domains.
-        string[] places = folder.HasLibvirt ? [folder.Location, "/etc/libvirt/qemu", "/run/libvirt/qemu"] : [folder.Location];
-        var known = store.Seen.Select(guest => guest.Volume.Uuid).ToHashSet();
-        var own = known.SetEquals(DefinitionStore.In(all).Select(volume => volume.Uuid)) ? store.Seen : await store.ReadAllAsync(all);
+        var volumes = all.Where(volume => images.Contains($"{volume.Slot?.Image}")).Select(volume => volume.Name).ToHashSet();
+        var users = await UsersAsync(all);
+        return [.. users.Where(user => user.Disks.Any(disk => volumes.Contains(disk.Volume ?? ""))).Select(user => $"{user.Uuid}")];
+    }
+
+    /// <summary>This domain's records, without their firmware state.</summary>
+    public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
+    {
+        var guests = await store.ReadAllAsync(all ?? await host.Volumes.ReadAsync());
+        return [.. guests.Select(guest => guest.Record).OfType<GuestRecord>().Select(one => new StoredGuestReply(one.Xml, one.Host))];
+    }
+
+    async Task<List<GuestUserReply>> UsersAsync(IReadOnlyList<VolumeInfo> all)
+    {
+        var (map, users) = (DiskMap.Of(all), new Dictionary<Guid, GuestUserReply>());
+        void Add(DomainXml domain, Func<GuestUserReply, GuestUserReply> change)
+        {
+            var user = users.GetValueOrDefault(domain.Uuid) ?? new GuestUserReply(domain.Name, domain.Uuid, []);
+            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, all, map))] });
+        }
+
+        foreach (var (xml, last) in await RecordsAsync(all))
+        {
+            Add(DomainXml.Parse(xml), user => user with { IsRegistered = true, IsStoredHere = true, Host = last });
+        }
+        foreach (var (xml, last) in await OtherRecordsAsync())
+        {
+            Add(DomainXml.Parse(xml), user => user with { IsRegistered = true, Host = user.Host ?? last });
+        }
+        foreach (var (domain, state) in LibvirtFiles.Read(folder.Root))
+        {
+            if (PortableXml.RevisionOf(domain) != DefinitionGate.ScratchRevision)
+            {
+                Add(domain, user => user with { Libvirt = state });
+            }
+        }
         return
         [
-            .. places.Where(Directory.Exists).SelectMany(place => Directory.GetFiles(place, "*.xml")).Select(TryRead)
-                .Concat(own.Select(guest => guest.Record?.Xml ?? ""))
-                .Where(xml => ids.Exists(xml.Replace("--", "-", StringComparison.Ordinal).Contains))
-                .Select(UuidIn).OfType<string>().Distinct(),
+            .. users.Values.Where(user => user.IsStoredHere || user.Disks.Any(disk => disk.Volume is not null))
+                .OrderBy(user => user.Name, StringComparer.Ordinal),
         ];
     }
 
-    static string TryRead(string file)
+    /// <summary>The published files stand in for a domain that hangs, or whose node runs an earlier release.</summary>
+    async Task<List<StoredGuestReply>> OtherRecordsAsync()
     {
-        try
+        var replies = await others.AskAllAsync(new(DefinitionAction.Records, ""), RecordsTimeout);
+        var records = replies.SelectMany(reply => reply?.Records ?? []).ToList();
+        if (replies.Contains(null))
         {
-            return File.ReadAllText(file);
+            records.AddRange(LibvirtFiles.In(folder.Location, "*.xml").Select(domain => new StoredGuestReply($"{domain.Root}", null)));
         }
-        catch (FileNotFoundException)
-        {
-            // The guest has just stopped.
-            return "";
-        }
-    }
-
-    static string? UuidIn(string xml)
-    {
-        try
-        {
-            return XElement.Parse(xml).DescendantsAndSelf("domain").Elements("uuid").FirstOrDefault()?.Value;
-        }
-        catch (XmlException)
-        {
-            return null;
-        }
+        return records;
     }
 }

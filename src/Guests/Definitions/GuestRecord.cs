@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Guests.Definitions;
@@ -29,8 +30,18 @@ sealed record GuestRecord(string Xml, string Revision)
 
     public bool IsRunning { get; init; }
 
-    /// <summary>The record is being copied to another domain, so it must not change or start a guest.</summary>
+    /// <summary>H10: the ids of the open run's writable disks. Earlier releases drop them and the origins when they write.</summary>
+    public IReadOnlyList<Guid>? RunDisks { get; init; }
+
+    /// <summary>The record is being copied to another domain or rolled back, so it must not change or start a guest.</summary>
     public bool IsMoving { get; init; }
+
+    /// <summary>The guest's disks are being restored from a backup.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRollingBack { get; init; }
+
+    /// <summary>H11: the origins of the NVRAM and the TPM, as far as the definition does not supply them.</summary>
+    public IReadOnlyDictionary<string, FirmwareOrigin>? Origin { get; init; }
 
     /// <summary>The compressed files of <see cref="FirmwareState"/>.</summary>
     public IReadOnlyDictionary<string, byte[]> Firmware { get; init; } = new Dictionary<string, byte[]>();

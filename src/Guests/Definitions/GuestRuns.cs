@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 
@@ -7,7 +6,8 @@ namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>H6: carries firmware state between the pool and the host that writes the guest's disks.</summary>
 /// <remarks>The hook waits for these methods while libvirt locks the domain, so none of them calls libvirt.</remarks>
-sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSources sources, GuestFolder folder)
+sealed class GuestRuns(
+    AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, KeptGuests kept, GuestFolder folder)
 {
     static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
@@ -19,13 +19,16 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
     /// <summary>The checksum of the files that this host last saved, and the sequence of that save.</summary>
     readonly ConcurrentDictionary<Guid, (string Checksum, long Sequence)> saves = [];
 
-    enum Phase { Arriving, Running, Stopping, Ended }
+    Guid Boot => host.Membership.Identity.BootId;
 
     string Self => host.Membership.Identity.Name;
 
-    public bool IsOpen(Guid guest) => Read(guest) is { Phase: not Phase.Ended };
+    public bool IsOpen(Guid guest) => Read(guest) is { Phase: not RunPhase.Ended };
 
     public bool IsDue(Guid guest) => !reads.TryGetValue(guest, out var at) || host.Clock.GetElapsedTime(at) >= CheckInterval;
+
+    /// <summary>What this host's last start of the guest has reported.</summary>
+    public GuestNotes NotesOf(Guid guest) => Read(guest)?.Notes ?? new();
 
     /// <summary>Starts a new run. The guest's disks must be attached, so that no other host can run it.</summary>
     public async Task<RegisteredGuest> BeginAsync(RegisteredGuest guest, DomainXml starting)
@@ -33,25 +36,25 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
         using var held = await disks.List.LockAsync(guest.Uuid);
         // If this start is refused, its release must not save anything.
         Close(guest.Uuid);
-        var files = FirmwareFiles.Of(starting, folder.Root);
+        var (judged, files, notes) = (guest.Valid, FirmwareFiles.Of(starting, folder.Root), new GuestNotes());
+        var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
+        await RequireStartableAsync(guest, starting, attached);
+        await runDisks.TakeAsync(judged, attached);
+        FirmwareExchange? exchange = null;
         guest = await host.Volumes.Claims.RunAsync(() => store.ChangeAsync(guest, async now =>
         {
-            var revision = PortableXml.RevisionOf(starting);
-            if (revision != now.Valid.Revision)
+            await RequireStartableAsync(now, starting, attached);
+            RunDisks.RequireSameRun(judged, now);
+            exchange = new(now.Valid, starting, files, Read(now.Uuid), kept, notes) { IsLastHost = IsLastHost(now) };
+            if (exchange.ChangedParts is [var part, ..])
             {
-                throw Refusal.Conflict($"this definition of guest '{now.Name}' is outdated: its revision is {revision ?? "missing"}, and "
-                    + $"the pool has {now.Valid.Revision}. Start the current one with 'spm guest start {now.Word}'.");
+                throw Refusal.Conflict($"this definition of guest '{now.Name}' has another {FirmwareState.OriginName(part)} than the "
+                    + $"stored {FirmwareState.Title(part)}. Undo that edit, or confirm it with 'spm guest register {now.Word}'.");
             }
-            if (await sources.UseAsync(now.Uuid) is not { Writes: true } || !await SharesDiskAsync(now, starting))
-            {
-                throw Refusal.Conflict($"this definition of guest '{now.Name}' has none of its registered disks attached for writing, so "
-                    + $"it could run twice. Save it first with 'spm guest register {now.Word}'.");
-            }
-            var state = NewestOf(now);
-            files.Write(state);
-            return now.Valid with { Run = Guid.NewGuid(), Host = Self, IsRunning = true, Firmware = state.Compress() };
+            WarnOfOpenRun(now, files, notes);
+            return exchange.Run().Record with { Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached };
         }));
-        Open(guest, files, Phase.Running);
+        Open(guest, files, RunPhase.Running, exchange!, notes);
         return guest;
     }
 
@@ -59,59 +62,103 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
     public async Task<RegisteredGuest> ArriveAsync(RegisteredGuest guest, DomainXml arriving)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
-        Open(guest, FirmwareFiles.Of(arriving, folder.Root), Phase.Arriving);
+        var (files, notes) = (FirmwareFiles.Of(arriving, folder.Root), new GuestNotes());
+        var exchange = new FirmwareExchange(guest.Valid, arriving, files, Read(guest.Uuid), kept, notes);
+        Open(guest, files, RunPhase.Arriving, exchange.KeepChangedFiles(), notes);
         return guest;
     }
 
-    /// <summary>Stores a definition. The firmware state comes from this host if the pool has none, or if the guest runs here.</summary>
-    public async Task<RegisteredGuest> RegisterAsync(RegisteredGuest guest, DomainXml portable, Action<RegisteredGuest> check)
+    /// <summary>Stores a definition, and reconciles the firmware state. A guest that runs here without a run gets one.</summary>
+    /// <param name="running">The portable XML with which the guest runs on this host, if libvirt knows it.</param>
+    /// <param name="revise">Returns the record with the new definition.</param>
+    public async Task<RegisteredGuest> RegisterAsync(
+        RegisteredGuest guest, DomainXml portable, DomainXml? running, GuestNotes notes, Func<RegisteredGuest, Task<GuestRecord>> revise)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
-        var (files, adopts) = (FirmwareFiles.Of(portable, folder.Root), false);
+        var files = FirmwareFiles.Of(portable, folder.Root);
+        var (exchange, adopts, isNew) = ((FirmwareExchange?)null, false, false);
         guest = await store.ChangeAsync(guest, async now =>
         {
-            check(now);
-            var record = PortableXml.Revise(now.Record is null ? null : now.Valid, portable);
-            var use = await sources.UseAsync(now.Uuid);
-            var isFollowed = Read(now.Uuid) is { Phase: not Phase.Ended } run && run.Id == record.Run;
-            adopts = use is { Writes: true } && (now.Record is null || use.Runs && !isFollowed);
-            return now.Record is not null && !adopts ? record : record with
+            var (record, use, run) = (await revise(now), await sources.UseAsync(now.Uuid), Read(now.Uuid));
+            var isFollowed = run is { Phase: not RunPhase.Ended } && run.Id == record.Run;
+            isNew = now.Record is null;
+            adopts = use is { Writes: true } && (isNew || use.Runs && !isFollowed);
+            var isLastHost = isNew || adopts || IsLastHost(now);
+            // The record as it was has the state and the origins that may have to be kept.
+            var before = (now.Record ?? record) with { Origin = record.Origin };
+            exchange = new FirmwareExchange(before, portable, files, run, kept, notes)
             {
-                Run = Guid.NewGuid(), Host = Self, IsRunning = adopts,
-                Firmware = files.Read(flushes: true).Over(FirmwareState.Of(record)).Compress(),
+                IsRegistering = true, IsLastHost = isLastHost, MayStore = isLastHost || !record.IsRunning,
+                MayWrite = use is null && !folder.HasProcess(now.Name),
+            }.Run();
+            record = record with { Firmware = exchange.Record.Firmware, Origin = exchange.Record.Origin };
+            return !isNew && !adopts ? record : record with
+            {
+                Run = Guid.NewGuid(), Host = Self, IsRunning = adopts, RunDisks = adopts ? RunDisks.Of(running ?? portable) : null,
             };
         });
-        if (adopts)
+        if (adopts || isNew)
         {
-            Open(guest, files, Phase.Running);
+            Open(guest, files, adopts ? RunPhase.Running : RunPhase.Ended, exchange!, new GuestNotes());
+        }
+        else
+        {
+            Remember(guest.Uuid, files, exchange!);
         }
         return guest;
     }
 
-    /// <summary>Leaves the newest firmware state on this host, for a guest that is about to be unregistered.</summary>
-    public async Task HandBackAsync(RegisteredGuest guest)
+    /// <summary>Gives this host's libvirt the firmware state of a guest that is about to be unregistered.</summary>
+    /// <param name="defined">libvirt's definition, which must have the guest's UUID.</param>
+    public async Task UnregisterAsync(RegisteredGuest guest, DomainXml defined, GuestNotes notes)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         if (!folder.HasProcess(guest.Name))
         {
-            FirmwareFiles.Of(guest.Definition, folder.Root).Write(NewestOf(guest));
+            var files = FirmwareFiles.Of(defined, folder.Root);
+            WarnOfOpenRun(guest, files, notes);
+            var exchange = new FirmwareExchange(guest.Valid, defined, files, Read(guest.Uuid), kept, notes)
+            {
+                IsLastHost = IsLastHost(guest), MayStore = false,
+            };
+            Remember(guest.Uuid, files, exchange.Run());
         }
     }
 
     /// <summary>The pool's state, unless the guest's last run was on this host and has not been saved to its end.</summary>
-    public FirmwareState NewestOf(RegisteredGuest guest) =>
-        Read(guest.Uuid) is { HasState: true } run && guest.Valid is { IsRunning: true } last && (last.Run, last.Host) == (run.Id, Self)
-            ? run.Files.Read(flushes: true).Over(FirmwareState.Of(last)) : FirmwareState.Of(guest.Valid);
+    public FirmwareState StateOf(RegisteredGuest guest)
+    {
+        var stored = FirmwareState.Of(guest.Valid);
+        if (!guest.Valid.IsRunning || !IsLastHost(guest) || Read(guest.Uuid) is not { } run)
+        {
+            return stored;
+        }
+        var found = run.Files.Read(flushes: true);
+        return stored.With(run.PartsToSave(guest.Valid, found), found);
+    }
+
+    /// <summary>H10: changes the disks of the open run, if that is this host's.</summary>
+    /// <exception cref="Refusal">No disk would remain.</exception>
+    public Task<RegisteredGuest> ChangeDisksAsync(RegisteredGuest guest, Func<IReadOnlyList<Guid>, IEnumerable<Guid>> change) =>
+        store.ChangeAsync(guest, async now =>
+        {
+            if (!now.Valid.IsRunning || Read(now.Uuid) is not { Phase: not RunPhase.Ended } run || run.Id != now.Valid.Run)
+            {
+                return null;
+            }
+            return change(await runDisks.OfAsync(now.Valid)).ToList() is [_, ..] next ? now.Valid with { RunDisks = next }
+                : throw Refusal.Conflict($"the last disk of guest '{now.Name}' stays attached until the guest stops or gets another one.");
+        });
 
     /// <summary>Records a stop locally, so that a save that fails now can be repeated after the disks are released.</summary>
     public async Task NoteStopAsync(Guid guest, DiskUseReply? use)
     {
         using var held = await disks.List.LockAsync(guest);
-        if (Read(guest) is { Phase: Phase.Arriving or Phase.Running } run)
+        if (Read(guest) is { Phase: RunPhase.Arriving or RunPhase.Running } run)
         {
             // A migration's source, or a destination on which the guest never ran, leaves the record to the other host.
-            Write(guest, use is { Writes: true, Leaves: false } ? run with { Phase = Phase.Stopping }
-                : run with { Phase = Phase.Ended, HasState = run.HasState && use is { Writes: true } });
+            Write(guest, use is { Writes: true, Leaves: false } ? run with { Phase = RunPhase.Stopping }
+                : run with { Phase = RunPhase.Ended, HasState = run.HasState && use is { Writes: true } });
         }
     }
 
@@ -120,13 +167,13 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         var run = Read(guest.Uuid);
-        if (run is { Phase: Phase.Stopping })
+        if (run is { Phase: RunPhase.Stopping })
         {
             await SaveAsync(guest, run, run.HasState ? run.Files.Read(flushes: true) : null);
             Close(guest.Uuid);
             return;
         }
-        if (run is not { Phase: not Phase.Ended })
+        if (run is not { Phase: not RunPhase.Ended })
         {
             return;
         }
@@ -140,9 +187,9 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
             return;
         }
         // On a destination, QEMU writes the NVRAM only when it resumes the guest.
-        if (run.Phase == Phase.Arriving && use.Runs)
+        if (run.Phase == RunPhase.Arriving && use.Runs)
         {
-            Write(guest.Uuid, run = run with { Phase = Phase.Running, HasState = true });
+            Write(guest.Uuid, run = run with { Phase = RunPhase.Running, HasState = true });
         }
         var state = run.HasState ? ChangedState(guest, run) : null;
         if (guest.Record?.Run != run.Id || state is not null || guest.Record is not { IsRunning: true } || guest.Record.Host != Self)
@@ -159,17 +206,41 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
     {
         reads.TryRemove(guest, out _);
         saves.TryRemove(guest, out _);
-        if (Read(guest) is { Phase: not Phase.Ended } run)
+        if (Read(guest) is { Phase: not RunPhase.Ended } run)
         {
-            Write(guest, run with { Phase = Phase.Ended });
+            Write(guest, run with { Phase = RunPhase.Ended });
         }
     }
 
-    async Task<bool> SharesDiskAsync(RegisteredGuest guest, DomainXml starting) =>
-        PortableXml.WritableDisks(await sources.MakePortableAsync(starting)).Select(PortableXml.IdOf)
-            .Intersect(PortableXml.WritableDisks(guest.Definition).Select(PortableXml.IdOf)).Any();
+    async Task RequireStartableAsync(RegisteredGuest guest, DomainXml starting, List<Guid> attached)
+    {
+        var revision = PortableXml.RevisionOf(starting);
+        if (revision != guest.Valid.Revision)
+        {
+            throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
+                + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
+        }
+        if (await sources.UseAsync(guest.Uuid) is not { Writes: true } || !attached.Intersect(RunDisks.Of(guest.Definition)).Any())
+        {
+            throw Refusal.Conflict($"this definition of guest '{guest.Name}' has none of its registered disks attached for writing, so "
+                + $"it could run twice. Save it first with 'spm guest register {guest.Word}'.");
+        }
+    }
 
-    FirmwareState? ChangedState(RegisteredGuest guest, Run run)
+    /// <summary>An arriving guest's files count only once it runs here, because libvirt creates blank variables for it.</summary>
+    bool IsLastHost(RegisteredGuest guest) =>
+        Read(guest.Uuid) is { HasState: true } run && (guest.Valid.Run, guest.Valid.Host) == (run.Id, Self);
+
+    void WarnOfOpenRun(RegisteredGuest guest, FirmwareFiles files, GuestNotes notes)
+    {
+        if (guest.Valid is { IsRunning: true, Host: var last } && last != Self && files.Parts.Any())
+        {
+            notes.Warnings.Add($"the last run of guest '{guest.Name}' on '{last}' was interrupted, so that host may have newer "
+                + string.Join(" and ", files.Parts.Select(FirmwareState.Title)) + " than the pool");
+        }
+    }
+
+    FirmwareState? ChangedState(RegisteredGuest guest, HostRun run)
     {
         // At the first check, libvirt or QEMU may still be creating the files.
         var (checksum, isFirst) = (run.Files.Read().Checksum, !reads.ContainsKey(guest.Uuid));
@@ -183,46 +254,44 @@ sealed class GuestRuns(AttachmentService disks, DefinitionStore store, DiskSourc
         return again.Checksum == checksum ? again : null;
     }
 
-    async Task<RegisteredGuest> SaveAsync(RegisteredGuest guest, Run run, FirmwareState? state)
+    async Task<RegisteredGuest> SaveAsync(RegisteredGuest guest, HostRun run, FirmwareState? state)
     {
-        var (isRunning, isAllowed) = (run.Phase != Phase.Stopping, false);
+        var (isRunning, isAllowed, parts) = (run.Phase != RunPhase.Stopping, false, new List<string>());
         guest = await store.ChangeAsync(guest, async now =>
         {
             isAllowed = now.Valid.Run == run.Id && (!isRunning || await sources.UseAsync(now.Uuid) is { Writes: true });
+            parts = run.PartsToSave(now.Valid, state ?? FirmwareState.Empty);
             var stored = FirmwareState.Of(now.Valid);
-            var firmware = state?.Over(stored) is { } next && next.Checksum != stored.Checksum ? next.Compress() : now.Valid.Firmware;
-            return isAllowed ? now.Valid with { Host = Self, IsRunning = isRunning, Firmware = firmware } : null;
+            var next = stored.With(parts, state ?? FirmwareState.Empty);
+            return !isAllowed ? null : now.Valid with
+            {
+                Host = Self, IsRunning = isRunning, RunDisks = isRunning ? now.Valid.RunDisks : null,
+                Firmware = next.Checksum == stored.Checksum ? now.Valid.Firmware : next.Compress(),
+            };
         });
         if (isAllowed && state is not null)
         {
+            Write(guest.Uuid, run.AfterSaving(parts, state));
             saves[guest.Uuid] = (state.Checksum, guest.Valid.Sequence);
         }
         return guest;
     }
 
-    void Open(RegisteredGuest guest, FirmwareFiles files, Phase phase)
+    void Open(RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes)
     {
         reads.TryRemove(guest.Uuid, out _);
-        Write(guest.Uuid, new Run(guest.Valid.Run, host.Membership.Identity.BootId, files, phase, HasState: phase == Phase.Running));
+        notes.Warnings.ForEach(warning => host.Log.Warn(warning));
+        var run = new HostRun(guest.Valid.Run, Boot, files, phase, HasState: phase != RunPhase.Arriving);
+        Write(guest.Uuid, run with { Exchanged = exchange.Exchanged, Notes = notes });
     }
 
-    Run? Read(Guid guest)
+    void Remember(Guid guest, FirmwareFiles files, FirmwareExchange exchange)
     {
-        try
-        {
-            var run = folder.Read($".{guest}.run") is { } json ? JsonSerializer.Deserialize<Run>(json, WireJson.Options) : null;
-            return run?.Files is null ? null
-                : run.Boot == host.Membership.Identity.BootId || run.Phase == Phase.Stopping ? run : run with { Phase = Phase.Ended };
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
+        var run = Read(guest) ?? new HostRun(Guid.Empty, Boot, files, RunPhase.Ended, HasState: false);
+        Write(guest, run with { Exchanged = exchange.Exchanged });
     }
 
-    void Write(Guid guest, Run run) => folder.Write($".{guest}.run", JsonSerializer.Serialize(run, WireJson.Options));
+    HostRun? Read(Guid guest) => HostRun.Read(folder, guest, Boot);
 
-    /// <summary>This host's part in a guest's last run here.</summary>
-    /// <param name="HasState">The files belong to this run, and the guest has not migrated away since.</param>
-    sealed record Run(Guid Id, Guid Boot, FirmwareFiles Files, Phase Phase, bool HasState);
+    void Write(Guid guest, HostRun run) => run.Write(folder, guest);
 }

@@ -4,7 +4,7 @@ using OvirtSpm.Guests.Libvirt;
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>The copies of registered definitions in this host's libvirt.</summary>
-sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
+sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder folder)
 {
     readonly ConcurrentDictionary<Guid, (DateTime Written, string Revision, bool IsEdited)> checks = [];
 
@@ -27,9 +27,22 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
     public async Task<DomainXml?> FindAsync(RegisteredGuest guest) => folder.HasLibvirt && File.Exists(folder.DefinitionOf(guest.Name))
         && await ReadAsync(guest.Name) is var local && local.Uuid == guest.Uuid ? local : null;
 
+    /// <returns>The portable XML with which the guest runs on this host; null if it does not.</returns>
+    public async Task<DomainXml?> RunningAsync(DomainXml guest)
+    {
+        if (!folder.HasLibvirt || !folder.HasProcess(guest.Name) || !(await folder.Libvirt.NamesAndUuidsAsync()).Contains($"{guest.Uuid}"))
+        {
+            return null;
+        }
+        return await sources.MakePortableAsync(await folder.Libvirt.CurrentAsync(guest.Uuid));
+    }
+
+    /// <returns>This host's definition if it has unsaved edits of the current revision.</returns>
+    public async Task<DomainXml?> EditedAsync(RegisteredGuest guest) => await EditedAsync(guest, await FindAsync(guest));
+
     /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
     /// <returns>Whether there are such edits.</returns>
-    public async Task<bool> DefineAsync(RegisteredGuest guest, bool keepsEdits = true)
+    public async Task<bool> DefineAsync(RegisteredGuest guest, GuestNotes notes, bool keepsEdits = true)
     {
         RequireLibvirt();
         var local = await FindAsync(guest);
@@ -39,13 +52,20 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
             throw Refusal.Conflict($"{covered.Target} of domain '{guest.Name}' has an external snapshot on this host, which the pool's "
                 + $"definition would drop. Run 'spm guest unregister {guest.Word}', start the guest, and merge the snapshot.");
         }
-        await folder.Libvirt.DefineAsync(await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision));
+        var next = await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision);
+        // H12: these edits were made to an earlier revision, or a file replaces them.
+        if (edited is null && local is not null && await EditsOfAsync(guest, local) is { } dropped)
+        {
+            notes.Warnings.Add($"this host's definition of guest '{guest.Name}' had unsaved edits, and is replaced by the pool's. It is "
+                + $"kept in {kept.Keep(dropped, FirmwareState.Empty)}");
+        }
+        await folder.Libvirt.DefineAsync(next);
         await (edited is null ? AcceptAsync(guest) : Task.CompletedTask);
         return edited is not null;
     }
 
     /// <summary>Records that libvirt's definition has no edits. It can differ from the pool's, because libvirt adds defaults.</summary>
-    public async Task AcceptAsync(RegisteredGuest guest)
+    async Task AcceptAsync(RegisteredGuest guest)
     {
         folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(await sources.MakePortableAsync(await ReadAsync(guest.Name))));
         checks.TryRemove(guest.Uuid, out _);
@@ -57,7 +77,7 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
         var (written, last) = (File.GetLastWriteTimeUtc(folder.DefinitionOf(guest.Name)), checks.GetValueOrDefault(guest.Uuid));
         if ((last.Written, last.Revision) != (written, guest.Valid.Revision) && folder.HasLibvirt)
         {
-            checks[guest.Uuid] = last = (written, guest.Valid.Revision, await EditedAsync(guest, await FindAsync(guest)) is not null);
+            checks[guest.Uuid] = last = (written, guest.Valid.Revision, await EditedAsync(guest) is not null);
         }
         return last.IsEdited;
     }
@@ -65,14 +85,21 @@ sealed class LocalDefinitions(DiskSources sources, GuestFolder folder)
     static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DomainDisks.EndsWithUuid(top.Path)
         && disk.Layers.Any(layer => DomainDisks.EndsWithUuid(layer.Path));
 
-    async Task<DomainXml?> EditedAsync(RegisteredGuest guest, DomainXml? local)
+    async Task<DomainXml?> EditedAsync(RegisteredGuest guest, DomainXml? local) =>
+        local is not null && PortableXml.RevisionOf(local) == guest.Valid.Revision ? await EditsOfAsync(guest, local) : null;
+
+    /// <returns>The portable form of libvirt's definition; null if it is the pool's, or an unchanged earlier revision.</returns>
+    async Task<DomainXml?> EditsOfAsync(RegisteredGuest guest, DomainXml local)
     {
-        if (local is null || PortableXml.RevisionOf(local) != guest.Valid.Revision)
+        var portable = await sources.MakePortableAsync(local, guest.Definition);
+        var print = PortableXml.Fingerprint(portable);
+        if (print == PortableXml.Fingerprint(guest.Definition) || print == folder.Read($".{guest.Uuid}.defined")
+            || print == PortableXml.RevisionOf(local)?.Split('-')[^1])
         {
             return null;
         }
-        var portable = await sources.MakePortableAsync(local, guest.Definition);
-        var print = PortableXml.Fingerprint(portable);
-        return print == PortableXml.Fingerprint(guest.Definition) || print == folder.Read($".{guest.Uuid}.defined") ? null : portable;
+        // A disk that has moved to another kind of domain has other driver options than the stored element.
+        var rendered = await sources.TryRenderAsync(guest.Definition);
+        return rendered is not null && print == PortableXml.Fingerprint(await sources.MakePortableAsync(rendered)) ? null : portable;
     }
 }

@@ -18,7 +18,7 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls)
     public async Task QueryAsync(DefinitionStep step, Func<string, DefinitionStepReply, bool> take)
     {
         Refusal? failure = null;
-        for (var open = urls().Select(url => TryAsync(url, step)).ToList(); open is not [];)
+        for (var open = urls().Select(url => TryAsync(url, step, QueryTimeout)).ToList(); open is not [];)
         {
             var first = await Task.WhenAny(open);
             open.Remove(first);
@@ -35,11 +35,16 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls)
         }
     }
 
-    static async Task<(string, DefinitionStepReply?, Refusal?)> TryAsync(string url, DefinitionStep step)
+    /// <returns>Each node's reply, or null if it has failed.</returns>
+    public async Task<List<DefinitionStepReply?>> AskAllAsync(DefinitionStep step, TimeSpan timeout) =>
+        [.. (await Task.WhenAll(urls().Select(url => TryAsync(url, step, timeout)))).Select(answer => answer.Reply)];
+
+    static async Task<(string Url, DefinitionStepReply? Reply, Refusal? Failure)> TryAsync(
+        string url, DefinitionStep step, TimeSpan timeout)
     {
         try
         {
-            return (url, await AskAsync(url, step, QueryTimeout), null);
+            return (url, await AskAsync(url, step, timeout), null);
         }
         catch (Refusal failed)
         {

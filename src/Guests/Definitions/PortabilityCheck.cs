@@ -25,17 +25,9 @@ static class PortabilityCheck
     public static List<string> Run(DomainXml portable)
     {
         RequireName(portable.Name);
-        var (root, devices) = (portable.Root, portable.Root.Elements("devices"));
+        var devices = portable.Root.Elements("devices");
         var outside = portable.Disks.Where(disk => disk.Layers is not []).ToList();
-        var problem = outside.Find(disk => !disk.ReadOnly) is { } local
-            ? $"{local.Target} ({local.Layers[0].Path}) is writable, and is not a disk of a shared domain. "
-                + $"Move it there with 'spm guest import {Shell.Word(portable.Name)}', or detach it"
-            : !PortableXml.WritableDisks(portable).Any() ? "it has no writable disk in the pool, so nothing keeps it from running twice"
-            : portable.HasOwnMonitor ? "it has a QMP socket of its own, so its disks are managed by hand. Remove that socket"
-            : PortableXml.EmulatedTpms(root).Elements("source").Any() ? "its TPM has a <source>. Use libvirt's default location"
-            : root.Elements("os").Elements("nvram").Attributes("type").Any(type => type.Value != "file") ? "its NVRAM is not a file"
-            : null;
-        if (problem is not null)
+        if (ProblemOf(portable) is { } problem)
         {
             throw Refusal.Conflict($"guest '{portable.Name}' cannot be registered: {problem}.");
         }
@@ -53,6 +45,29 @@ static class PortabilityCheck
             warnings.Add("a network interface has no <mac>, so its address differs on each host");
         }
         return warnings;
+    }
+
+    /// <returns>Why the guest would lose data on another host; null if it would not.</returns>
+    public static string? ProblemOf(DomainXml portable)
+    {
+        if (portable.Disks.FirstOrDefault(disk => disk is { Layers: not [], ReadOnly: false }) is { } local)
+        {
+            return $"{local.Target} ({local.Layers[0].Path}) is writable, and is not a disk of a shared domain. "
+                + $"Move it there with 'spm guest import {Shell.Word(portable.Name)}', or detach it";
+        }
+        if (!PortableXml.WritableDisks(portable).Any())
+        {
+            return "it has no writable disk in the pool, so nothing keeps it from running twice";
+        }
+        if (portable.HasOwnMonitor)
+        {
+            return "it has a QMP socket of its own, so its disks are managed by hand. Remove that socket";
+        }
+        if (PortableXml.EmulatedTpms(portable.Root).Elements("source").Any())
+        {
+            return "its TPM has a <source>. Use libvirt's default location";
+        }
+        return FirmwareFiles.HasForeignNvram(portable) ? "its NVRAM is not a file" : null;
     }
 
     static bool IsOfHost(XElement device) => device.Name.LocalName is "hostdev" or "filesystem"

@@ -53,6 +53,24 @@ static class PortableXml
         domain.Root.Elements("metadata").Where(element => !element.HasElements).Remove();
     }
 
+    /// <summary>Replaces or adds the disk with this target. Null removes it.</summary>
+    public static void SetDisk(DomainXml domain, string target, DomainDisk? disk)
+    {
+        var old = domain.Disks.FirstOrDefault(one => one.Target == target && one.Element.Parent is not null);
+        var element = disk is null ? null : new XElement(disk.Element);
+        // The definition may have given that address to another device.
+        element?.Elements("address").Where(address => domain.Root.Descendants("address")
+            .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address))).Remove();
+        if (old is not null)
+        {
+            old.Element.ReplaceWith(element);
+        }
+        else
+        {
+            domain.Root.Element("devices")!.Add(element);
+        }
+    }
+
     /// <summary>Removes what belongs to one run, and keeps libvirt from deleting the TPM of a transient domain.</summary>
     public static void Clean(DomainXml domain)
     {

@@ -1,10 +1,9 @@
-using System.Xml.Linq;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Creates, changes and removes the stored definitions. Repeating an interrupted request completes it.</summary>
 sealed class Registration(
-    DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local, GuestFolder folder)
+    DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, RunDisks runDisks, DefinitionGate gate,
+    KeptGuests kept, LocalDefinitions local, GuestFolder folder)
 {
     public async Task<DefinitionReply> RegisterAsync(DefinitionStep step)
     {
@@ -25,9 +24,8 @@ sealed class Registration(
         }
         var stored = found?.Own is { Record: not null } known ? known.Definition : null;
         var portable = await sources.MakePortableAsync(domain, stored);
-        var warnings = PortabilityCheck.Run(portable);
-        await sources.RenderAsync(portable, null);
-        PortableXml.Revise(null, portable).Format();
+        var notes = new GuestNotes();
+        await gate.CheckAsync(portable, isFromLibvirt: step.Xml is null, notes);
         if (stored is null && await HomeOfAsync(portable) is { } home && found is null && !step.Direct)
         {
             return (await OtherDomains.AskAsync(home, step)).Guest!;
@@ -35,104 +33,95 @@ sealed class Registration(
         // Unreadable files must not leave an empty volume behind, which would keep the guest from starting.
         var files = FirmwareFiles.Of(portable, folder.Root);
         files.Read();
-        var guest = await runs.RegisterAsync(found?.Own ?? await store.CreateAsync(portable), portable, now =>
+        var running = await local.RunningAsync(portable);
+        var guest = await runs.RegisterAsync(found?.Own ?? await store.CreateAsync(portable), portable, running, notes, now =>
         {
-            if (step.Xml is null && now.Record is { Revision: var current } && PortableXml.RevisionOf(domain) != current
-                && PortableXml.Revise(now.Record, portable).Revision != current)
-            {
-                throw Refusal.Conflict($"this host's definition of guest '{now.Name}' is older than the pool's. Edit a copy of "
-                    + $"{Path.Combine(folder.Location, now.Name)}.xml, and register that with --file.");
-            }
+            gate.RequireCurrent(now, domain, portable, isFile: step.Xml is not null);
+            return gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
         });
         var state = FirmwareState.Of(guest.Valid);
         if (files.Tpm is not null && !state.HasTpm || files.Nvram is not null && !state.HasNvram)
         {
-            warnings.Add("the guest has no TPM state or no UEFI variables yet, so its next start creates them. If it has run with them "
-                + "on another host, unregister it, and register it there");
+            notes.Warnings.Add("the guest has no TPM state or no UEFI variables yet, so its next start creates them. If it has run with "
+                + "them on another host, unregister it, and register it there");
         }
-        await (await local.FindAsync(guest) is not null ? local.DefineAsync(guest, keepsEdits: false)
-            : step.Xml is null ? folder.Libvirt.MarkAsync(guest.Uuid, isLive: true, guest.Valid.Revision) : Task.CompletedTask);
-        return guest.Describe() with { Warnings = warnings };
+        if (await local.FindAsync(guest) is not null)
+        {
+            await local.DefineAsync(guest, notes, keepsEdits: false);
+        }
+        else if (step.Xml is null)
+        {
+            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: true, guest.Valid.Revision);
+        }
+        return notes.AddTo(guest.Describe());
     }
 
-    /// <summary>Turns the guest into an ordinary domain of this host's libvirt, so that nothing is lost.</summary>
+    /// <summary>Turns the guest into an ordinary domain of this host's libvirt, and keeps its record in case that fails.</summary>
     public async Task<DefinitionReply> UnregisterAsync(RegisteredGuest guest)
     {
-        List<string> warnings = [];
+        var notes = new GuestNotes();
         if (guest.Record is { } record)
         {
-            guest = guest with { Record = record with { IsMoving = false } };
-            await (record.IsRunning ? HomeOfAsync(guest.Definition) : Task.CompletedTask);
-            await runs.HandBackAsync(guest);
-            try
-            {
-                await (folder.HasLibvirt ? local.DefineAsync(guest) : Task.CompletedTask);
-            }
-            catch (Refusal failed) when (failed.Code is RefusalCode.NotFound or RefusalCode.Conflict)
-            {
-                warnings.Add($"libvirt on this host did not get the definition: {failed.Message}");
-            }
+            guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false } };
+            await runDisks.RefuseOtherWriterAsync(record);
+            // H12: this may be the only definition.
+            notes.Kept.Add(kept.Keep(guest.Valid));
+            await TryDefineAsync(guest, notes);
         }
-        await (await local.FindAsync(guest) is null ? Task.CompletedTask : folder.Libvirt.MarkAsync(guest.Uuid, isLive: false, null));
+        // H11: if libvirt has another guest with this name, the NVRAM's path is that guest's.
+        if (await local.FindAsync(guest) is { } defined)
+        {
+            if (guest.Record is not null)
+            {
+                await runs.UnregisterAsync(guest, defined, notes);
+            }
+            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: false, null);
+        }
         await store.DeleteAsync(guest);
         runs.Close(guest.Uuid);
-        return guest.Describe() with { Warnings = warnings };
+        return notes.AddTo(guest.Describe());
     }
 
     /// <summary>Copies one disk from libvirt's definition to the pool's, or removes it. Other edits stay unsaved.</summary>
-    public async Task<RegisteredGuest> SetDiskAsync(RegisteredGuest guest, string target)
+    public async Task<RegisteredGuest> SetDiskAsync(RegisteredGuest guest, string target, GuestNotes notes)
     {
         var (domain, before) = (await local.ReadAsync($"{guest.Uuid}"), guest.Valid.Revision);
         var portable = await sources.MakePortableAsync(domain, guest.Definition);
         var disk = portable.Disks.FirstOrDefault(one => one.Target == target);
-        guest = await store.ChangeAsync(guest, now =>
+        DomainXml Changed(RegisteredGuest now) => WithDisk(now, target, disk, PortableXml.RevisionOf(domain));
+        if (PortableXml.Fingerprint(Changed(guest)) != PortableXml.Fingerprint(portable))
+        {
+            await gate.RequireAcceptedAsync(Changed(guest));
+        }
+        guest = await store.ChangeAsync(guest, async now =>
         {
             before = now.Valid.Revision;
-            return PortableXml.Revise(now.Valid, PortableXml.Edit(now.Definition, copy =>
-                SetDisk(copy, target, disk, isOutdated: PortableXml.RevisionOf(domain) != before)));
+            return await gate.ReviseAsync(now.Valid, Changed(now), notes);
         });
         if (PortableXml.RevisionOf(domain) == before)
         {
             var isPersistent = File.Exists(folder.DefinitionOf(guest.Name));
             await folder.Libvirt.MarkAsync(guest.Uuid, isLive: !isPersistent, guest.Valid.Revision);
         }
+        if (disk is not null && PortableXml.IdOf(disk) is { } id && await local.RunningAsync(portable) is { } running
+            && RunDisks.Of(running).Contains(id))
+        {
+            guest = await runs.ChangeDisksAsync(guest, held => held.Union([id]));
+        }
         return guest;
     }
 
-    /// <exception cref="Refusal">The pool or this host's libvirt has a guest with that name or UUID.</exception>
-    public async Task RequireVacancyAsync(DomainXml guest)
+    async Task TryDefineAsync(RegisteredGuest guest, GuestNotes notes)
     {
-        PortabilityCheck.RequireName(guest.Name);
-        await store.RequireSupportAsync(guest.Name);
-        var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
-        foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
+        try
         {
-            // An interrupted restore may have left an empty volume.
-            var owner = await locator.FindAsync(name) is { } found && (found.Own is not { Record: null } || found.Guest.Name != guest.Name)
-                ? "the pool" : known.Contains(name) ? "libvirt on this host" : null;
-            if (owner is not null)
-            {
-                throw Refusal.Conflict($"{owner} already has the guest '{name}'. Restore a copy with another --name, or remove that guest "
-                    + "with 'spm guest unregister' and 'virsh undefine'.");
-            }
+            await local.DefineAsync(guest, notes);
         }
-    }
-
-    public async Task<RegisteredGuest> RestoreAsync(GuestArchive archive)
-    {
-        await RequireVacancyAsync(archive.Definition);
-        await (await store.FindAsync(archive.Definition.Name) is { Record: null } empty ? store.DeleteAsync(empty) : Task.CompletedTask);
-        return await ReceiveAsync(PortableXml.Revise(null, archive.Definition) with { Firmware = archive.Firmware.Compress() });
-    }
-
-    /// <summary>Stores a complete record. A valid one that an earlier attempt has stored stays, because it may have changed.</summary>
-    public async Task<RegisteredGuest> ReceiveAsync(GuestRecord record)
-    {
-        var domain = DomainXml.Parse(record.Xml);
-        PortabilityCheck.RequireName(domain.Name);
-        record.Format();
-        return await store.ChangeAsync(await store.FindAsync($"{domain.Uuid}") ?? await store.CreateAsync(domain),
-            now => now.Record is { IsMoving: false } ? null : record with { IsMoving = false });
+        catch (Refusal failed) when (failed.Code is RefusalCode.NotFound or RefusalCode.Conflict or RefusalCode.Unsupported)
+        {
+            notes.Warnings.Add($"libvirt on this host did not get the definition, which is domain.xml in {notes.Kept[0]}: "
+                + failed.Message);
+        }
     }
 
     /// <returns>The node of the first disk's domain; null for this one.</returns>
@@ -145,25 +134,15 @@ sealed class Registration(
             : PortableXml.WritableDisks(portable).Select(disk => found.GetValueOrDefault(disk.Target).Node).FirstOrDefault();
     }
 
-    static void SetDisk(DomainXml stored, string target, DomainDisk? disk, bool isOutdated)
+    /// <param name="revision">The revision of the definition that the disk comes from.</param>
+    static DomainXml WithDisk(RegisteredGuest guest, string target, DomainDisk? disk, string? revision)
     {
-        var old = stored.Disks.FirstOrDefault(one => one.Target == target);
-        if (isOutdated && old is not null && (disk is null || PortableXml.ImageOf(old) != PortableXml.ImageOf(disk)))
+        var old = guest.Definition.Disks.FirstOrDefault(one => one.Target == target);
+        if (revision != guest.Valid.Revision && old is not null && (disk is null || PortableXml.ImageOf(old) != PortableXml.ImageOf(disk)))
         {
-            throw Refusal.Conflict($"{target} was changed only on this host, whose definition of guest '{stored.Name}' is older than the "
+            throw Refusal.Conflict($"{target} was changed only on this host, whose definition of guest '{guest.Name}' is older than the "
                 + "pool's. Change the pool's with 'spm guest register --file'.");
         }
-        var element = disk is null ? null : new XElement(disk.Element);
-        // The pool's definition may have given that address to another device.
-        element?.Elements("address").Where(address => stored.Root.Descendants("address")
-            .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address))).Remove();
-        if (old is not null)
-        {
-            old.Element.ReplaceWith(element);
-        }
-        else
-        {
-            stored.Root.Element("devices")!.Add(element);
-        }
+        return PortableXml.Edit(guest.Definition, copy => PortableXml.SetDisk(copy, target, disk));
     }
 }

@@ -57,9 +57,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
 
     /// <returns>The current top volume of the disk that the element refers to; null if the disk does not exist.</returns>
-    public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all)
+    public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null)
     {
-        var disks = DiskMap.Of(all);
+        disks ??= DiskMap.Of(all);
         foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
         {
             var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);

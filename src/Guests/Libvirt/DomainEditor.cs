@@ -152,7 +152,9 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             foreach (var disk in stored.Disks.Where(disk => isTop || disk.ReadOnly).Where(disk =>
                 disk.Layers is [{ Path: var path }, ..] && NamesDisk(Path.GetFileName(path)) && DomainDisks.EndsWithUuid(path)))
             {
-                await StoreAsync(stored, Renewed(disk, Element(top, all, disk.ReadOnly, null)));
+                // A registered guest gets the element that its next start would give it, so that the change is not taken for an edit.
+                var isRegistered = Guests.Definitions.PortableXml.RevisionOf(stored) is not null;
+                await StoreAsync(stored, isRegistered ? Render(disk, top, all) : Renewed(disk, Element(top, all, disk.ReadOnly, null)));
             }
         }
     }
@@ -190,6 +192,11 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         if (element.Element("driver") is not { } driver)
         {
             element.Add(driver = new XElement("driver"));
+        }
+        // Native AIO suits devices only, so it does not follow a disk to a file or a socket.
+        if (!IsLiveDrive(old) && (string?)old.Element.Attribute("type") == "block" && (string?)fresh.Attribute("type") != "block")
+        {
+            driver.Attributes("io").Where(io => io.Value == "native").Remove();
         }
         // libvirt refuses a change of medium that also changes the drive's options.
         foreach (var option in fresh.Element("driver")!.Attributes().Where(option =>

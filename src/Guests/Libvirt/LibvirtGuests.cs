@@ -327,8 +327,11 @@ sealed partial class LibvirtGuests(
                 disks.List.Update([one], merged => merged with { Volume = top.Uuid });
                 continue;
             }
-            await disks.DetachAsync(one);
-            host.Guests.At(guest).Watch?.RefreshDisks();
+            if (await definitions.TryReleaseAsync(one))
+            {
+                await disks.DetachAsync(one);
+                host.Guests.At(guest).Watch?.RefreshDisks();
+            }
         }
     }
 

@@ -70,7 +70,7 @@ static class LibvirtSetup
         }
         List<Finding> found =
         [
-            IsHookOutdated ? Wrong("libvirt", $"{Hook} is outdated, and does not protect saved guests. {Fix}") :
+            IsHookOutdated ? Wrong("libvirt", $"{Hook} is outdated, and does not protect all guests. {Fix}") :
             HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
             File.Exists(LibvirtGuests.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
                 : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
@@ -99,8 +99,8 @@ static class LibvirtSetup
 
     public static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
 
-    /// <summary>The hook of an earlier release ignores the restore of a saved guest.</summary>
-    static bool IsHookOutdated => Has(Hook, "migrate | prepare | release)");
+    /// <summary>The hook of an earlier release ignores a registered guest's definition without pool disks.</summary>
+    static bool IsHookOutdated => Has(Hook, "ovirt-spm") && !Has(Hook, "/var/lib/spm/guests/");
 
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);

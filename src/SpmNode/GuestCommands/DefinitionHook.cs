@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -14,10 +15,9 @@ static class DefinitionHook
         var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != DefinitionAction.Arrive);
         if (asking.FirstOrDefault() is not (var url, { Next: { } action }))
         {
-            if (operation == "prepare" && PortableXml.RevisionOf(domain) is not null)
+            if (operation == "prepare")
             {
-                throw Refusal.Conflict($"guest '{domain.Name}' is registered, but no node has supplied its firmware state. "
-                    + "Start this host's node, or upgrade it.");
+                new GuestFolder($"{NodeOptions.DefaultState}/guests", "").RefuseRegistered(domain);
             }
             return;
         }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Setup;
@@ -12,7 +13,7 @@ static class DetachVerb
     {
         var name = new Argument<string>("name") { Description = "as shown by 'spm domain list'" };
         var home = new Option<string>("--home") { Description = "when the home domain is detached: the shared domain that replaces it" };
-        var force = new Option<bool>("--force") { Description = "detach a domain whose node does not respond; no guest may use it" };
+        var force = new Option<bool>("--force") { Description = "detach even if its node is down, or a guest needs its records" };
         var json = CommonOptions.Json();
         var command = new Command("detach", "Remove a domain from this host. Its volumes are kept.") { name, home, force, json };
         command.SetAction(async parsed =>
@@ -49,6 +50,10 @@ static class DetachVerb
         {
             throw Refusal.Unavailable($"it is unknown whether guests use domain '{domain.Name}': "
                 + $"{failure?.Message ?? "its node has no lease."} If none does, use --force.");
+        }
+        if (!force)
+        {
+            await DependentGuests.RefuseDetachAsync(TokenClient.OfUser, domain.Url, domain.Name);
         }
     }
 

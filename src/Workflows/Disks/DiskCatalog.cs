@@ -93,10 +93,7 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         {
             return found;
         }
-        var hosts = (await node.HostsAsync()).Where(host => host.Url is { Length: > 0 }).ToLookup(PoolHosts.MayAnswer, host => host.Name);
-        var silent = hosts[false].ToList();
-        var defined = await PoolHosts.CollectAsync(
-            context.Connect, node.Address, hosts[true], at => at.DefinitionsAsync(found.Volume), (at, _) => silent.Add(at));
+        var (defined, silent) = await DependentGuests.InPoolAsync(context.Connect, node, found.Volume);
         return found with { DefinedIn = defined, UncheckedHosts = silent };
     }
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Domains;
 
@@ -30,8 +29,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         ForAsync(caller, (context, own) => new DiskCatalog(context, own).GetAsync(disk));
 
     public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
-        DefinedGuests.Using(await DiskCatalog.SummaryAsync(node, disk))
-            .ConvertAll(name => new DefinedGuestReply(name, node.Status().Name));
+        await DependentGuests.OnHostAsync(node, await DiskCatalog.SummaryAsync(node, disk));
 
     public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async (context, own) =>
     {

@@ -21,6 +21,7 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
             return definition;
         }
         await RequireProtectionAsync(volume);
+        await DependentGuests.RefuseSavedAsync(context.Connect, from, volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
         var moved = await AcrossFailoversAsync(() => RunningGuest.ChooseAsync(context, from, work,
             live: async running => RunningGuest.ResultOf(await running.FollowAsync()),

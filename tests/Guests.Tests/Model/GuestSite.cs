@@ -1,9 +1,13 @@
+using System.Xml.Linq;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.Guests.Tests.Model;
@@ -69,7 +73,7 @@ sealed class GuestSite : IDisposable
     {
         var sources = Step(host, new(DefinitionAction.Sources, "", $"{domain.Root}")).Disks!.ToDictionary(one => one.Target);
         return PortableXml.Edit(domain, copy =>
-            copy.Disks.ToList().ForEach(disk => disk.Element.ReplaceWith(System.Xml.Linq.XElement.Parse(sources[disk.Target].Local))));
+            copy.Disks.ToList().ForEach(disk => disk.Element.ReplaceWith(XElement.Parse(sources[disk.Target].Local))));
     }
 
     /// <summary>As <c>spm guest start</c>.</summary>
@@ -106,6 +110,32 @@ sealed class GuestSite : IDisposable
         host.Libvirt.Exit();
         Release(host);
     }
+
+    /// <summary>As <c>spm guest attach</c> for a running guest.</summary>
+    public void Plug(GuestHost host, string target, string disk)
+    {
+        DomainXml WithDisk(DomainXml domain) => Render(host, PortableXml.Edit(domain, copy =>
+            PortableXml.SetDisk(copy, target, new DomainDisk(XElement.Parse(DiskXml(target, disk))))));
+        var (running, defined) = (WithDisk(host.Libvirt.Running!), WithDisk(DefinedOn(host)!));
+        World.Await(host.CallAsync(async _ => await host.Attachments!.AttachAsync(
+            new AttachOrder(Guid.Parse(disk), LibvirtAddress.Of(running.Uuid), ReadOnly: false, Incoming: false) { GuestName = "vm" },
+            [VolumeLookup.FindDisk(disk, await host.Attachments.Host.Volumes.ReadAsync())])));
+        host.Libvirt.Run(running);
+        host.Libvirt.Define(defined);
+        Step(host, new(DefinitionAction.SetDisk, "vm", Names: [target]));
+    }
+
+    /// <summary>What the node does when it sees that the guest has closed a disk.</summary>
+    public bool TryUnplug(GuestHost host, string disk) => World.Await(host.CallAsync(async node =>
+    {
+        var attachment = host.Attachments!.List.All.Single(one => $"{one.Disk}" == disk);
+        var isReleased = await node.GuestOperations!.Libvirt.Definitions.TryReleaseAsync(attachment);
+        if (isReleased)
+        {
+            await host.Attachments.DetachAsync(attachment);
+        }
+        return isReleased;
+    }));
 
     public void Release(GuestHost host) => Hook(host, "release", Xml("", Disks[0]));
 

@@ -19,6 +19,7 @@ sealed class GuestWalk
     [
         Start, Start, Start, Start, StartWithVirsh, Stop, Stop, WriteFirmware, WriteFirmware, WriteFirmware, Wait, Fence,
         Register, Register, RegisterFile, Edit, ExchangeDisk, EditFirmware, Undefine, Unregister, InstallNamesake, FailMigration,
+        RegisterTypo, Unplug, RollBack, ListUsers,
     ];
 
     /// <returns>The violated rule and the steps that led to it; null if all rules held.</returns>
@@ -190,6 +191,40 @@ sealed class GuestWalk
         model.Need(description);
     }
 
+    void RegisterTypo(GuestHost host)
+    {
+        site.Step(host, DefinitionAction.Find);
+        site.Step(host, DefinitionAction.Register, host.Folder.Read("vm.xml")!.Replace("<devices>", $"{ScriptedLibvirt.Typo}<devices>"));
+    }
+
+    /// <summary>The guest goes on running without its disk, so the pool must not hand that disk to a second run.</summary>
+    void Unplug(GuestHost host)
+    {
+        if (host.Libvirt.Running is not null && host.Attachments!.List.All is [var attached, ..])
+        {
+            site.TryUnplug(host, $"{attached.Disk}");
+        }
+    }
+
+    /// <summary>Returns to a backup of the present state, in which someone has changed the NVRAM's path.</summary>
+    void RollBack(GuestHost host)
+    {
+        var backup = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data);
+        var forged = PortableXml.Edit(backup.Definition, copy => copy.Root.Element("os")!.SetElementValue("nvram", GuestModel.ForeignFile));
+        var data = (backup with { Definition = forged }).Format();
+        world.CancelCrash();
+        site.Step(host, new(DefinitionAction.BeginRollback, "vm", Data: data));
+        site.Step(host, new(DefinitionAction.EndRollback, "vm", Data: data));
+    }
+
+    void ListUsers(GuestHost host)
+    {
+        var used = site.Step(host, DefinitionAction.Users).Users!.SelectMany(user => user.Disks).Select(disk => disk.Volume).ToList();
+        var texts = string.Concat(site.Stored()!.Xml, GuestSite.DefinedOn(host)?.Root, host.Libvirt.Running?.Root);
+        Assert.True(GuestSite.Disks.All(disk => used.Contains(disk) == texts.Contains(disk)),
+            $"H15: the guest uses {string.Join(' ', used)}");
+    }
+
     void Edit(GuestHost host)
     {
         if (GuestSite.DefinedOn(host) is { } domain)
@@ -211,7 +246,8 @@ sealed class GuestWalk
     {
         site.Step(host, DefinitionAction.Define);
         var disk = XElement.Parse(GuestSite.DiskXml("vda", Pick(GuestSite.Disks)));
-        host.Libvirt.Define(site.Render(host, PortableXml.Edit(GuestSite.DefinedOn(host)!, copy => copy.Disks[0].Element.ReplaceWith(disk))));
+        var changed = PortableXml.Edit(GuestSite.DefinedOn(host)!, copy => copy.Disks[0].Element.ReplaceWith(disk));
+        host.Libvirt.Define(site.Render(host, changed));
         site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vda"]));
     }
 

@@ -14,7 +14,7 @@ internal sealed class MutantBuild : IDisposable
         var source = Path.Combine(project, mutant.File);
         var changed = Path.Combine(folder, Path.GetFileName(mutant.File));
         File.WriteAllText(changed, Change(mutant, File.ReadAllText(source)));
-        Program = Path.Combine(folder, "bin", "Simulation");
+        Program = Path.Combine(folder, "bin", typeof(MutantBuild).Assembly.GetName().Name!);
         Copy(AppContext.BaseDirectory, Path.Combine(folder, "bin"));
         Compile(project, source, changed);
     }

@@ -115,7 +115,8 @@ sealed class VolumeActivator
     {
         if (!maps.TryHold(slot))
         {
-            throw Refusal.Conflict($"volume {volume.Name} is being created on this node; try again in a moment.");
+            throw Refusal.Conflict($"volume {volume.Name} is being created, copied or backed up on this node. Try again when that has "
+                + "ended; 'spm task list' shows it.");
         }
         var generation = membership.Generation;
         VolumeLease? lease = null;

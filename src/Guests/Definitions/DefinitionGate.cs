@@ -1,0 +1,103 @@
+using System.Collections.Immutable;
+using System.Xml.Linq;
+using OvirtSpm.Formats.Journal;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>H16: the checks for new XML, and the only place that puts it into a record.</summary>
+sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests kept, GuestFolder folder)
+{
+    /// <summary>The revision mark of the copy that libvirt checks.</summary>
+    public const string ScratchRevision = "check";
+
+    /// <summary>Checks a definition that a user registers.</summary>
+    /// <param name="isFromLibvirt">libvirt has accepted it already.</param>
+    public async Task CheckAsync(DomainXml portable, bool isFromLibvirt, GuestNotes notes)
+    {
+        notes.Warnings.AddRange(PortabilityCheck.Run(portable));
+        await sources.RenderAsync(portable, null);
+        PortableXml.Revise(null, portable).Format();
+        if (!folder.HasLibvirt)
+        {
+            notes.Warnings.Add("this host has no libvirt, so it is unknown whether libvirt accepts the definition");
+        }
+        else if (!isFromLibvirt)
+        {
+            await RequireAcceptedAsync(portable);
+        }
+    }
+
+    /// <summary>H17: prepares an archive's definition. Its faults are only warnings, because the archive may be all that is left.</summary>
+    public static DomainXml FromArchive(GuestArchive archive, GuestNotes notes)
+    {
+        PortabilityCheck.RequireName(archive.Definition.Name);
+        var portable = PortableXml.Edit(archive.Definition, copy =>
+        {
+            PortableXml.Clean(copy);
+            notes.Warnings.AddRange(FirmwareFiles.UseDefaults(copy));
+        });
+        notes.Warnings.AddRange(HostReferences.Of(portable));
+        if (PortabilityCheck.ProblemOf(portable) is { } problem)
+        {
+            notes.Warnings.Add($"guest '{portable.Name}' may not start: {problem}");
+        }
+        return portable;
+    }
+
+    /// <summary>Has libvirt define a copy under a scratch name. Without libvirt or one of the disks, nothing is checked.</summary>
+    public async Task RequireAcceptedAsync(DomainXml portable)
+    {
+        if (!folder.HasLibvirt || await sources.TryRenderAsync(portable) is not { } rendered)
+        {
+            return;
+        }
+        // A guest always gets the same scratch UUID, so the next check removes what a killed node has left behind.
+        var uuid = RequestId.UuidOf($"check {portable.Uuid}");
+        var scratch = PortableXml.Edit(rendered, copy =>
+        {
+            FirmwareFiles.UseDefaults(copy);
+            copy.Root.SetElementValue("name", $"spm-check-{uuid}");
+            copy.Root.SetElementValue("uuid", uuid);
+            copy.Root.Elements("sysinfo").Descendants("entry").Where(entry => (string?)entry.Attribute("name") == "uuid").Remove();
+            // Nothing may start the copy or count it as a user of the disks.
+            PortableXml.SetRevision(copy, ScratchRevision);
+        });
+        try
+        {
+            await folder.Libvirt.DefineAsync(scratch);
+        }
+        catch (Refusal rejected) when (rejected.Code == RefusalCode.Conflict)
+        {
+            throw Refusal.Invalid($"libvirt rejects this definition of guest '{portable.Name}', so it was not stored: {rejected.Message}");
+        }
+        await folder.Libvirt.UndefineAsync(uuid);
+    }
+
+    /// <summary>Refuses a copy of an earlier revision, which would undo the later changes.</summary>
+    /// <param name="given">The XML before it was made portable. A file without a mark was not copied from any revision.</param>
+    public void RequireCurrent(RegisteredGuest now, DomainXml given, DomainXml portable, bool isFile)
+    {
+        var mark = PortableXml.RevisionOf(given);
+        if (now.Record is not { Revision: var current } || mark == current || isFile && mark is null
+            || PortableXml.Revise(now.Record, portable).Revision == current)
+        {
+            return;
+        }
+        throw Refusal.Conflict($"{(isFile ? "the file's" : "this host's")} definition of guest '{now.Name}' is older than the pool's. "
+            + $"Edit a copy of {Path.Combine(folder.Location, now.Name)}.xml, and register that with --file.");
+    }
+
+    /// <summary>H12: keeps a definition that changes. The origins and disks that it has supplied become part of the record.</summary>
+    public async Task<GuestRecord> ReviseAsync(GuestRecord? before, DomainXml portable, GuestNotes notes)
+    {
+        var next = PortableXml.Revise(before, portable);
+        if (before is null || next.Revision == before.Revision)
+        {
+            return next;
+        }
+        notes.Kept.Add(kept.Keep(before));
+        var origins = FirmwareState.Parts.Where(part => FirmwareOrigin.Of(before, part) is not null)
+            .ToImmutableDictionary(part => part, part => FirmwareOrigin.Of(before, part)!.With(FirmwareOrigin.Of(portable, part)));
+        return next with { Origin = origins, RunDisks = before.IsRunning ? await runDisks.OfAsync(before) : null };
+    }
+}

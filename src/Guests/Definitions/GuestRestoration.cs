@@ -1,0 +1,111 @@
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>Stores records that come from a backup or from another domain. Repeating an interrupted request completes it.</summary>
+sealed class GuestRestoration(
+    DefinitionStore store, GuestLocator locator, DiskSources sources, RunDisks runDisks, DefinitionGate gate, KeptGuests kept,
+    GuestFolder folder)
+{
+    /// <exception cref="Refusal">The pool or this host's libvirt has a guest with that name or UUID.</exception>
+    public async Task RequireVacancyAsync(DomainXml guest)
+    {
+        PortabilityCheck.RequireName(guest.Name);
+        await store.RequireSupportAsync(guest.Name);
+        var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
+        foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
+        {
+            var (word, undefine) = (Shell.Word(name), $"'virsh undefine {Shell.Word(name)} --keep-nvram --keep-tpm'");
+            // An interrupted restore may have left an empty volume.
+            if (await locator.FindAsync(name) is { } found && (found.Own is not { Record: null } || found.Guest.Name != guest.Name))
+            {
+                throw Refusal.Conflict($"the pool already has the guest '{name}'. Roll it back with --in-place, restore a copy with "
+                    + $"another --name, or remove it with 'spm guest unregister {word}' and {undefine}.");
+            }
+            if (known.Contains(name))
+            {
+                throw Refusal.Conflict($"libvirt on this host already has the guest '{name}'. Restore a copy with another --name, or "
+                    + $"remove that guest with {undefine}.");
+            }
+        }
+    }
+
+    public async Task<RegisteredGuest> RestoreAsync(GuestArchive archive, GuestNotes notes)
+    {
+        var portable = DefinitionGate.FromArchive(archive, notes);
+        await RequireVacancyAsync(portable);
+        if (await store.FindAsync(portable.Name) is { Record: null } empty)
+        {
+            await store.DeleteAsync(empty);
+        }
+        return await ReceiveAsync(await gate.ReviseAsync(null, portable, notes) with { Firmware = archive.Firmware.Compress() });
+    }
+
+    /// <summary>Stores a complete record. A valid one that an earlier attempt has stored stays, because it may have changed.</summary>
+    public async Task<RegisteredGuest> ReceiveAsync(GuestRecord record)
+    {
+        var domain = DomainXml.Parse(record.Xml);
+        PortabilityCheck.RequireName(domain.Name);
+        record.Format();
+        return await store.ChangeAsync(await store.FindAsync($"{domain.Uuid}") ?? await store.CreateAsync(domain),
+            now => now.Record is { IsMoving: false } ? null : record with { IsMoving = false });
+    }
+
+    /// <summary>Blocks the starts of a stopped guest, also on hosts of earlier releases, so that its disks can be replaced.</summary>
+    public async Task<RegisteredGuest> BeginRollbackAsync(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
+    {
+        var portable = DefinitionOf(guest, archive, new GuestNotes());
+        if (folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is running on this host. Shut it down first.");
+        }
+        if (folder.HasManagedSave(guest.Name))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is saved on this host. Start it and shut it down, or discard its memory with "
+                + $"'virsh managedsave-remove {guest.Word}'.");
+        }
+        // A damaged record is replaced like any other.
+        var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);
+        (judged with { Xml = $"{portable.Root}", Firmware = archive.Firmware.Compress() }).Format();
+        await gate.RequireAcceptedAsync(portable);
+        await runDisks.TakeAsync(judged, []);
+        return await store.ChangeAsync(guest, now =>
+        {
+            RunDisks.RequireSameRun(judged, now);
+            var record = now.Record is { IsRollingBack: false } ? now.Valid : now.Record ?? judged;
+            notes.Kept.Add(kept.Keep(record));
+            // The run id identifies this rollback, so that a repeated command recognizes the disks that it has replaced.
+            return record.IsRollingBack ? record
+                : record with { IsMoving = true, IsRollingBack = true, IsRunning = false, RunDisks = null, Run = Guid.NewGuid() };
+        });
+    }
+
+    /// <summary>The new run id makes every host's files outdated, and the new revision every host's definition.</summary>
+    public Task<RegisteredGuest> EndRollbackAsync(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
+    {
+        var portable = DefinitionOf(guest, archive, notes);
+        return store.ChangeAsync(guest, async now =>
+        {
+            if (now.Record is not { IsRollingBack: true } before)
+            {
+                throw Refusal.Conflict($"guest '{now.Name}' is not being rolled back any more. Repeat the command.");
+            }
+            // Without its fingerprint, the revision differs even from that of the same XML.
+            return await gate.ReviseAsync(before with { Revision = before.Revision.Split('-')[0] }, portable, notes) with
+            {
+                IsMoving = false, IsRollingBack = false, Run = Guid.NewGuid(), Firmware = archive.Firmware.Compress(),
+                // A part that the archive lacks is empty, so that no host's newer file takes its place.
+                Origin = FirmwareFiles.Of(portable, "").Parts.ToDictionary(part => part, part => FirmwareOrigin.Of(portable, part)),
+            };
+        });
+    }
+
+    static DomainXml DefinitionOf(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
+    {
+        var (name, uuid) = (archive.Definition.Name, archive.Definition.Uuid);
+        if ((name, uuid) != (guest.Name, guest.Uuid))
+        {
+            throw Refusal.Conflict($"the backup has the guest '{name}' with UUID {uuid}, and the pool has '{guest.Name}' with "
+                + $"{guest.Uuid}. Restore a copy with another --name.");
+        }
+        return DefinitionGate.FromArchive(archive, notes);
+    }
+}

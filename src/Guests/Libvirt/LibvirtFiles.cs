@@ -1,0 +1,52 @@
+using System.Text;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>Reads libvirt's domains from its files. That also works while its daemon is stopped, and saves a virsh call for each.</summary>
+static class LibvirtFiles
+{
+    /// <summary>A save file has a short header, the domain's XML, and then the guest's memory.</summary>
+    const int LongestXmlBytes = 4 << 20;
+
+    /// <param name="root">The prefix of libvirt's paths.</param>
+    /// <returns>A domain's definition, and after it the XML with which it runs or was saved, each with that state.</returns>
+    public static List<(DomainXml Domain, string State)> Read(string root) =>
+    [
+        .. In($"{root}/etc/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Defined)),
+        .. In($"{root}/var/lib/libvirt/qemu/save", "*.save").Select(domain => (domain, GuestUserReply.Saved)),
+        .. In($"{root}/run/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Running)),
+    ];
+
+    /// <summary>Skips the files that contain no domain.</summary>
+    public static List<DomainXml> In(string folder, string pattern)
+    {
+        try
+        {
+            return Directory.Exists(folder) ? [.. Directory.GetFiles(folder, pattern).Order().Select(TryRead).OfType<DomainXml>()] : [];
+        }
+        catch (UnauthorizedAccessException denied)
+        {
+            throw Refusal.Unavailable($"libvirt's definitions cannot be read: {denied.Message}");
+        }
+    }
+
+    static DomainXml? TryRead(string path)
+    {
+        const string End = "</domain>";
+        try
+        {
+            using var file = File.OpenRead(path);
+            var bytes = new byte[Math.Min(file.Length, LongestXmlBytes)];
+            var text = bytes.AsSpan(0, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+            var start = Math.Min((uint)text.IndexOf("<domain "u8), (uint)text.IndexOf("<domain>"u8));
+            text = start < text.Length ? text[(int)start..] : [];
+            var xml = Encoding.UTF8.GetString(text.IndexOf((byte)0) is >= 0 and var length ? text[..length] : text);
+            return xml.LastIndexOf(End, StringComparison.Ordinal) is >= 0 and var end ? DomainXml.Parse(xml[..(end + End.Length)]) : null;
+        }
+        catch (Exception unusable) when (unusable is FileNotFoundException or Refusal)
+        {
+            // The guest has just stopped, or libvirt would not load this file either.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Disks;
+
+/// <summary>H15: the guests that deleting, moving or detaching would affect. Each host's node supplies its part.</summary>
+static class DependentGuests
+{
+    static readonly TimeSpan UsersTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The guests that use a disk or one of its snapshots, as this node sees them.</summary>
+    public static async Task<IReadOnlyList<DefinedGuestReply>> OnHostAsync(INodeService node, DiskSummary disk)
+    {
+        var self = node.Status().Name;
+        var volumes = disk.Snapshots.Where(snapshot => snapshot.Disk == disk.Top.Disk).Append(disk.Top).Select(one => one.Volume).ToList();
+        if (node.Definitions is not { } definitions)
+        {
+            // A local domain has no records, and its guests name the volumes in their paths. Device-mapper doubles the dashes.
+            var named = LibvirtFiles.Read("").Where(one => one.Domain.Disks.SelectMany(element => element.Layers)
+                .Any(layer => volumes.Exists(layer.Path.Replace("--", "-", StringComparison.Ordinal).Contains)));
+            var byName = named.GroupBy(one => one.Domain.Name);
+            return [.. byName.Select(same => new DefinedGuestReply(same.Key, self) { State = same.Last().State })];
+        }
+        var users = (await definitions.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+        return
+        [
+            .. users.Where(user => user.Disks.Any(used => volumes.Contains(used.Volume ?? ""))).Select(user =>
+                new DefinedGuestReply(user.Name, user.Libvirt is null ? user.Host ?? self : self)
+                {
+                    State = user.Libvirt ?? DefinedGuestReply.Registered,
+                }),
+        ];
+    }
+
+    /// <returns>The guests on all hosts, and the hosts that could not be asked.</returns>
+    public static async Task<(List<DefinedGuestReply> Guests, List<string> Unchecked)> InPoolAsync(
+        ConnectNode connect, NodeClient node, string disk)
+    {
+        var hosts = (await node.HostsAsync()).Where(host => host.Url is { Length: > 0 }).ToLookup(PoolHosts.MayAnswer, host => host.Name);
+        var silent = hosts[false].ToList();
+        var found = await PoolHosts.CollectAsync(
+            connect, node.Address, hosts[true], at => at.DefinitionsAsync(disk), (at, _) => silent.Add(at));
+        // Every host reports a registered guest.
+        var defined = found.FindAll(one => one.State != DefinedGuestReply.Registered);
+        return ([.. defined, .. found.ExceptBy(defined.Select(one => one.Guest), one => one.Guest)], silent);
+    }
+
+    /// <summary>A saved guest's memory names the disk's path, and can be restored only on the same volumes.</summary>
+    public static async Task RefuseSavedAsync(ConnectNode connect, string url, string disk)
+    {
+        // The move itself reports a node that does not answer, and names the hosts that it cannot reach.
+        var answer = await DomainQuery.AskOneAsync(
+            connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, Timeout.InfiniteTimeSpan);
+        if (answer.Value?.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
+        {
+            throw Refusal.Conflict($"the disk was not moved: guest '{guest}' is saved on '{host}', and could not resume afterwards. "
+                + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
+                + $"'virsh managedsave-remove {Shell.Word(guest)}'.");
+        }
+    }
+
+    /// <summary>Without its record, a guest whose disks are in another domain could neither start nor save its firmware state.</summary>
+    public static async Task RefuseDetachAsync(ConnectNode connect, string url, string domain)
+    {
+        var answer = await DomainQuery.AskOneAsync(connect, url, node => node.StepAsync(new(DefinitionAction.Users, "")), UsersTimeout);
+        // A local domain has no records, and a node of an earlier release does not know the step.
+        if (answer.Failure is { IsUnknownRoute: false, Code: not (RefusalCode.Unsupported or RefusalCode.Invalid) } failure)
+        {
+            throw Refusal.Unavailable($"it is unknown whether guests need domain '{domain}': {failure.Message} If none does, use --force.");
+        }
+        if (answer.Value?.Users?.FirstOrDefault(user => user.IsStoredHere && user.Disks.Any(disk => disk.Volume is null)) is { } guest)
+        {
+            throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
+                + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
+        }
+    }
+}

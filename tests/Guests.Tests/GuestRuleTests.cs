@@ -1,0 +1,180 @@
+using System.Text;
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Tests.Model;
+using static OvirtSpm.Guests.Tests.Model.GuestSite;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>The cases of H10 to H17 that the random walks do not reach, and the messages. The guest last ran on host A.</summary>
+public sealed class GuestRuleTests : IDisposable
+{
+    readonly GuestSite site = new();
+
+    public GuestRuleTests()
+    {
+        A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("first", Disks[0], "<os><nvram template='/usr/share/plain.fd'/></os>"))));
+        SetFirmware(A, "old");
+        site.Step(A, DefinitionAction.Register);
+    }
+
+    GuestHost A => site.World.Source;
+
+    GuestHost B => site.World.Spm;
+
+    public void Dispose() => site.Dispose();
+
+    [Fact]
+    public void H10_a_definition_without_pool_disks_does_not_start_under_a_registered_UUID()
+    {
+        site.Step(B, DefinitionAction.Find);
+        var xml = $"<domain><name>other</name><uuid>{Uuid}</uuid></domain>";
+        Assert.Contains("spm guest start vm", Assert.Throws<Refusal>(() => B.Folder.RefuseRegistered(DomainXml.Parse(xml))).Message);
+        B.Folder.RefuseRegistered(DomainXml.Parse(xml.Replace(Uuid, $"{Guid.AllBitsSet}")));
+    }
+
+    [Fact]
+    public void H10_the_last_disk_of_a_run_stays_attached_until_the_guest_has_another()
+    {
+        site.Start(A);
+        Assert.False(site.TryUnplug(A, Disks[0]));
+        site.Plug(A, "vdb", Disks[1]);
+        Assert.True(site.TryUnplug(A, Disks[0]));
+        Assert.Equal([Guid.Parse(Disks[1])], site.Stored()!.RunDisks);
+    }
+
+    [Theory]
+    [InlineData(true, "old")]
+    [InlineData(false, null)]
+    public void H11_another_template_needs_a_registration_which_keeps_the_former_variables(bool isLastHost, string? expected)
+    {
+        var host = isLastHost ? A : B;
+        site.Step(host, DefinitionAction.Define);
+        host.Libvirt.Define(DomainXml.Parse($"{DefinedOn(host)!.Root}".Replace("plain.fd", "keys.fd")));
+        Assert.Contains("spm guest register vm", Assert.Throws<Refusal>(() => site.Start(host)).Message);
+        Assert.Contains("UEFI variables", site.Step(host, DefinitionAction.Register).Guest!.Warnings![0]);
+        Assert.Contains(KeptOn(host), archive => archive.Firmware.HasNvram);
+
+        // Host A still has the file of the former template.
+        site.Start(A);
+        AssertFirmware(A, expected, "old");
+    }
+
+    [Fact]
+    public void H11_a_run_with_the_former_template_does_not_save_its_variables()
+    {
+        site.Start(A);
+        site.Step(B, DefinitionAction.Find);
+        site.Step(B, DefinitionAction.Register, B.Folder.Read("vm.xml")!.Replace("plain.fd", "keys.fd"));
+        SetFirmware(A, "new");
+        site.Stop(A);
+        site.Start(A);
+        AssertFirmware(A, null, "new");
+    }
+
+    [Fact]
+    public void H11_registering_on_the_last_host_stores_changed_files_and_a_kept_state_can_return()
+    {
+        SetFirmware(A, "new");
+        site.Step(A, DefinitionAction.Register);
+        Assert.Equal("new", StoredNvram());
+        SetFirmware(A, Encoding.UTF8.GetString(Assert.Single(KeptOn(A)).Firmware.Files[FirmwareState.Nvram]));
+        site.Step(A, DefinitionAction.Register);
+        Assert.Equal("old", StoredNvram());
+    }
+
+    [Fact]
+    public void H11_guests_that_change_hosts_in_order_keep_nothing_and_an_interrupted_run_is_reported()
+    {
+        foreach (var (round, host) in new[] { A, B, A, B }.Index())
+        {
+            Assert.Empty(site.Start(host).Warnings!);
+            SetFirmware(host, $"{round}");
+            site.Stop(host);
+        }
+        Assert.Empty(KeptOn(A).Concat(KeptOn(B)));
+        site.Start(A);
+        site.Fence(A);
+        Assert.Contains("'host2' was interrupted", Assert.Single(site.Start(B).Warnings!));
+    }
+
+    [Fact]
+    public void H11_the_run_file_of_an_earlier_release_matches_nothing()
+    {
+        var json = System.Text.Json.Nodes.JsonNode.Parse(A.Folder.Read($".{Uuid}.run")!)!.AsObject();
+        Assert.True(json.Remove("exchanged") && json.Remove("notes"));
+        A.Folder.Write($".{Uuid}.run", $"{json}");
+        site.Start(B);
+        SetFirmware(B, "new");
+        site.Stop(B);
+        Assert.Contains("/kept/vm.", site.Start(A).Warnings![0]);
+        AssertFirmware(A, "new", "new");
+    }
+
+    [Fact]
+    public void H12_nothing_is_replaced_if_no_copy_can_be_kept()
+    {
+        SetFirmware(B, "other");
+        B.Folder.Write("kept", "not a directory");
+        Assert.Contains("no copy", Assert.Throws<Refusal>(() => site.Start(B)).Message);
+        Assert.Contains("no copy", Assert.Throws<Refusal>(() => site.Step(B, DefinitionAction.Unregister)).Message);
+        AssertFirmware(B, "other", "other");
+        Assert.Equal("old", StoredNvram());
+    }
+
+    [Fact]
+    public void H15_a_saved_guest_uses_the_disks_that_it_was_saved_with()
+    {
+        var saved = site.Render(B, DomainXml.Parse(Xml("saved", Disks[1])));
+        ScriptedLibvirt.Write($"{B.Folder.Root}/var/lib/libvirt/qemu/save/vm.save", $"LibvirtQemudSave\0\0{saved.Root}\0</domain>");
+        var user = Assert.Single(site.Step(B, DefinitionAction.Users).Users!);
+        Assert.Equal((GuestUserReply.Saved, "host2"), (user.Libvirt, user.Host));
+        Assert.Equal(Disks[..2], user.Disks.Select(disk => disk.Volume));
+    }
+
+    [Fact]
+    public void H16_a_copy_of_an_earlier_revision_is_refused_unless_it_changes_nothing()
+    {
+        var copy = A.Folder.Read("vm.xml")!;
+        site.Step(A, DefinitionAction.Register, copy.Replace("first", "second"));
+        site.Step(A, DefinitionAction.Register, copy.Replace("first", "second"));
+        Assert.Contains("older than the pool's", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register, copy)).Message);
+        Assert.Equal("vm", Assert.Single(A.Libvirt.Defined).Name);
+    }
+
+    [Fact]
+    public void An_export_has_a_disk_that_only_the_running_guest_has()
+    {
+        site.Start(A);
+        A.Libvirt.Run(site.Render(A, PortableXml.Edit(A.Libvirt.Running!, copy =>
+            copy.Root.Element("devices")!.Add(XElement.Parse(DiskXml("vdb", Disks[1]))))));
+        var archive = GuestArchive.Read(site.Step(A, DefinitionAction.Export).Data);
+        Assert.Equal(Disks[..2], RunDisks.Of(archive.Definition).Select(id => $"{id}"));
+    }
+
+    [Fact]
+    public void A_rollback_needs_a_stopped_guest_and_blocks_starts_and_moves_until_it_ends()
+    {
+        var backup = site.Step(A, DefinitionAction.Export).Data;
+        DefinitionReply Send(GuestHost host, DefinitionAction action) => site.Step(host, new(action, Uuid, Data: backup)).Guest!;
+        site.Start(A);
+        SetFirmware(A, "new");
+        Assert.All(site.World.Hosts, host => Assert.Throws<Refusal>(() => Send(host, DefinitionAction.BeginRollback)));
+        site.Stop(A);
+        var (kept, run) = (Assert.Single(Send(B, DefinitionAction.BeginRollback).Kept!), site.Stored()!.Run);
+        Assert.Equal((kept, run), (Assert.Single(Send(B, DefinitionAction.BeginRollback).Kept!), site.Stored()!.Run));
+        Assert.Contains("--in-place", Assert.Throws<Refusal>(() => site.Boot(A, DefinedOn(A)!)).Message);
+        Assert.Contains("--in-place", Assert.Throws<Refusal>(() => Send(A, DefinitionAction.Leave)).Message);
+        Assert.StartsWith("2-", Send(B, DefinitionAction.EndRollback).Revision);
+        site.Start(A);
+        AssertFirmware(A, "old", "old");
+    }
+
+    static void AssertFirmware(GuestHost host, string? nvram, string? tpm) =>
+        Assert.Equal((nvram, tpm), (FirmwareOf(host)[0], FirmwareOf(host)[1]));
+
+    static void SetFirmware(GuestHost host, string content) => Array.ForEach(FilesOf(host), file => ScriptedLibvirt.Write(file, content));
+
+    string StoredNvram() => Encoding.UTF8.GetString(FirmwareState.Of(site.Stored()!).Files[FirmwareState.Nvram]);
+}
