@@ -44,6 +44,14 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Equal([Guid.Parse(Disks[1])], site.Stored()!.RunDisks);
     }
 
+    [Fact]
+    public void A_guest_whose_disk_was_exchanged_on_another_host_is_still_listed_as_running()
+    {
+        site.Start(A);
+        site.Step(B, DefinitionAction.Register, Xml("other disk", Disks[1]));
+        Assert.Equal(DefinitionReply.Running, Assert.Single(site.World.Await(B.CallAsync(node => node.Definitions!.ListAsync()))).State);
+    }
+
     [Theory]
     [InlineData(true, "old")]
     [InlineData(false, null)]

@@ -30,6 +30,9 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     /// <summary>Whether the guest has a QEMU on this host. libvirt is not asked, because it may be waiting for the hook.</summary>
     public bool HasProcess(string name) => File.Exists($"{Root}/run/libvirt/qemu/{name}.pid");
 
+    /// <summary>Whether libvirt has another guest with this name, which then owns the NVRAM's default path.</summary>
+    public bool HasNamesake(DomainXml guest) => LibvirtFiles.TryRead(DefinitionOf(guest.Name)) is { } defined && defined.Uuid != guest.Uuid;
+
     public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
 
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>

@@ -18,12 +18,14 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         var byDisk = (await host.Node().AskAsync(new ListVolumesRequest())).ToLookup(volume => volume.Disk ?? volume.Image);
         var alive = (await host.Node().HostsAsync()).Where(one => one.State is "live" or "unknown").Select(one => one.Name).ToHashSet();
         // A host that fails cannot record that. Afterwards it is silent, or fencing or its reboot has released the disks.
-        bool IsInterrupted(DefinitionReply guest) => guest.State == DefinitionReply.Running && (!alive.Contains(guest.Host ?? "")
-            || guest.Disks.Any(disk => byDisk.Contains(disk) && byDisk[disk].All(volume => volume.ActiveOn is [])));
+        bool IsInterrupted(RegisteredGuest guest, DefinitionReply reply) => reply.State == DefinitionReply.Running
+            && (!alive.Contains(reply.Host ?? "") || (guest.Record!.RunDisks?.Select(id => $"{id}") ?? reply.Disks)
+                .Any(disk => byDisk.Contains(disk) && byDisk[disk].All(volume => volume.ActiveOn is [])));
         return
         [
-            .. guests.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)
-                .Select(guest => IsInterrupted(guest) ? guest with { State = DefinitionReply.Interrupted } : guest),
+            .. from guest in guests.OrderBy(guest => guest.Name, StringComparer.Ordinal)
+               let reply = guest.Describe()
+               select IsInterrupted(guest, reply) ? reply with { State = DefinitionReply.Interrupted } : reply,
         ];
     }
 

@@ -83,13 +83,14 @@ sealed class GuestRuns(
             var isFollowed = run is { Phase: not RunPhase.Ended } && run.Id == record.Run;
             isNew = now.Record is null;
             adopts = use is { Writes: true } && (isNew || use.Runs && !isFollowed);
-            var isLastHost = isNew || adopts || IsLastHost(now);
+            var ownsFiles = !folder.HasNamesake(portable);
+            var isLastHost = ownsFiles && (isNew || adopts || IsLastHost(now));
             // The record as it was has the state and the origins that may have to be kept.
             var before = (now.Record ?? record) with { Origin = record.Origin };
             exchange = new FirmwareExchange(before, portable, files, run, kept, notes)
             {
-                IsRegistering = true, IsLastHost = isLastHost, MayStore = isLastHost || !record.IsRunning,
-                MayWrite = use is null && !folder.HasProcess(now.Name),
+                IsRegistering = true, IsLastHost = isLastHost, MayStore = isLastHost || ownsFiles && !record.IsRunning,
+                MayWrite = ownsFiles && use is null && !folder.HasProcess(now.Name),
             }.Run();
             record = record with { Firmware = exchange.Record.Firmware, Origin = exchange.Record.Origin };
             return !isNew && !adopts ? record : record with

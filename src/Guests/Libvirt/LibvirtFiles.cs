@@ -30,7 +30,7 @@ static class LibvirtFiles
         }
     }
 
-    static DomainXml? TryRead(string path)
+    public static DomainXml? TryRead(string path)
     {
         const string End = "</domain>";
         try
@@ -43,7 +43,7 @@ static class LibvirtFiles
             var xml = Encoding.UTF8.GetString(text.IndexOf((byte)0) is >= 0 and var length ? text[..length] : text);
             return xml.LastIndexOf(End, StringComparison.Ordinal) is >= 0 and var end ? DomainXml.Parse(xml[..(end + End.Length)]) : null;
         }
-        catch (Exception unusable) when (unusable is FileNotFoundException or Refusal)
+        catch (Exception unusable) when (unusable is FileNotFoundException or DirectoryNotFoundException or Refusal)
         {
             // The guest has just stopped, or libvirt would not load this file either.
             return null;

@@ -275,7 +275,7 @@ sealed class GuestWalk
         Write(host, part: 0);
         model.Expected = null;
         var before = GuestSite.FirmwareOf(host)[0];
-        _ = Record.Exception(() => Unregister(host));
+        _ = Record.Exception(() => Pick<Action<GuestHost>>([Unregister, RegisterFile])(host));
         Assert.True(before == GuestSite.FirmwareOf(host)[0], "H11: another guest's variables were replaced");
         host.Libvirt.Undefine("vm");
     }
@@ -287,11 +287,8 @@ sealed class GuestWalk
         {
             return;
         }
-        site.Step(host, DefinitionAction.Find);
-        var arriving = DomainXml.Parse($"{running.Root}".Replace(Other(host).SocketOf("")[..^5], host.SocketOf("")[..^5]));
-        site.Hook(host, "migrate", $"{arriving.Root}");
-        site.Prepare(host, arriving);
+        // The scripted source has no QEMU that could agree to a migration, so the disks are not attached.
+        site.Step(host, DefinitionAction.Arrive, $"{running.Root}");
         Array.ForEach(GuestSite.FilesOf(host), file => ScriptedLibvirt.Write(file, "blank"));
-        site.Release(host);
     }
 }
