@@ -3,7 +3,7 @@ using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Workflows.Hosts;
 
-namespace OvirtSpm.SpmNode.GuestCommands;
+namespace OvirtSpm.Workflows.Hosts;
 
 /// <param name="Result"><c>migrated</c>, <c>started</c> or <c>left</c>.</param>
 sealed record EvacuatedGuest(string Guest, string Result, string? Error = null);
