@@ -6,7 +6,7 @@ sealed class TestCommand(params TestNode[] domains)
 {
     int points;
 
-    /// <summary>The point at which the process dies. Each request has two: before it is sent, and before its reply is read.</summary>
+    /// <summary>The point at which the process dies. There is one before each request, and one before the reply to a change.</summary>
     public int KilledAt { get; init; } = int.MaxValue;
 
     public bool IsKilled => Volatile.Read(ref points) >= KilledAt;
@@ -21,7 +21,7 @@ sealed class TestCommand(params TestNode[] domains)
 
     public IReadOnlyList<string> Notes => Context.Progress.Details.Notes;
 
-    /// <summary>Kills an operation at each of its requests in turn, repeats it, and checks the result. The last run is not killed.</summary>
+    /// <summary>Kills an operation at each request in turn, repeats it, and checks the result. The last run is not killed.</summary>
     /// <param name="prepare">Fills the domains, which are empty.</param>
     /// <param name="check">Runs after the operation has completed.</param>
     /// <param name="checkInterrupted">Runs between the killed operation and its repetition.</param>
@@ -52,7 +52,7 @@ sealed class TestCommand(params TestNode[] domains)
             if (!command.IsKilled)
             {
                 TestContext.Current.TestOutputHelper?.WriteLine($"{point - 1} interruptions");
-                Assert.True(point > 4, "the operation has hardly any requests");
+                Assert.True(point > 3, "the operation has hardly any requests");
                 return;
             }
         }
@@ -89,7 +89,10 @@ sealed class TestCommand(params TestNode[] domains)
             command.Pass();
             command.Sent.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
             var response = await base.SendAsync(request, stop);
-            command.Pass();
+            if (request.Method != HttpMethod.Get)
+            {
+                command.Pass();
+            }
             return response;
         }
     }

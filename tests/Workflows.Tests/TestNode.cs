@@ -36,6 +36,8 @@ sealed class TestNode : INodeService
 
     public string Url { get; }
 
+    public string HostName { get; set; } = Name;
+
     public TestTerm Term { get; private set; } = null!;
 
     public MarkingImager Imager { get; private set; } = null!;
@@ -48,7 +50,9 @@ sealed class TestNode : INodeService
 
     public List<GuestReply> Watched { get; } = [];
 
-    public IHostService Hosts { get; set; } = null!;
+    public TestHosts Hosts => field ??= new(this);
+
+    IHostService INodeService.Hosts => Hosts;
 
     public ITaskService Tasks => tasks;
 
@@ -83,7 +87,8 @@ sealed class TestNode : INodeService
         var timing = new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero);
         var member = new Membership(Term.Domain, identity, timing, TimeProvider.System, new TestChoice());
         var choice = new TestChoice((ulong)domain.GetHashCode());
-        pool = new BlockStoragePool(Term.Term, Term.Maps, member, Imager, choice, TimeProvider.System, new PoolCounters(), new ListLogger());
+        pool = new BlockStoragePool(
+            Term.Term, Term.Maps, member, Imager, choice, TimeProvider.System, new PoolCounters(), new ListLogger());
         tasks = new NodeTasks(() => pool, new RequestIds(1, Guid.NewGuid()), TimeProvider.System);
         Transfers = new NodeTransfers(tasks, () => pool, TimeProvider.System);
         Intercept = _ => null;
@@ -107,6 +112,11 @@ sealed class TestNode : INodeService
         {
             return answer;
         }
+        if (request is AddGrantRequest grant)
+        {
+            // The domain has no certificate authority, and its API accepts a move without a token.
+            return (T)(object)new GrantReply(1, grant.Name, grant.Role, default, grant.Ends, grant.By, Pin: null);
+        }
         if (request.OnlyReads)
         {
             return await new LunReader(Term.Lun).AskAsync(request, progress, stop);
@@ -119,7 +129,7 @@ sealed class TestNode : INodeService
     }
 
     public StatusReply Status() => new(
-        $"{domain}", 1, Name, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
+        $"{domain}", 1, HostName, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
         new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: "block");
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(

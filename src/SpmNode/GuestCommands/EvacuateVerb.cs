@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -17,13 +18,23 @@ static class EvacuateVerb
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("evacuate", "Put a host into maintenance and migrate its guests, or restart the registered guests of a "
             + "host that has failed.") { host, to, transport, url, json };
-        command.SetAction((parsed, stop) =>
+        command.SetAction(async (parsed, stop) =>
         {
             List<string> nodes = DomainRoute.Current is { IsProvisional: true, All: var all } ? [.. all.Select(domain => domain.Url)]
                 : [CommonOptions.UrlOf(parsed, url)];
-            return new Evacuation(nodes, parsed.GetValue(transport)!, parsed.GetValue(json), stop)
-                .RunAsync(parsed.GetValue(host)!.Trim(), parsed.GetValue(to)!.Trim());
+            var asJson = parsed.GetValue(json);
+            var context = CommandContext.Create(asJson, stop);
+            var result = await new Evacuation(context, nodes, HostLibvirt.InstalledVirsh, parsed.GetValue(transport)!)
+            {
+                Report = asJson ? _ => { } : Print,
+            }.RunAsync(parsed.GetValue(host)!.Trim(), parsed.GetValue(to)!.Trim());
+            var moved = result.Guests.Count(guest => guest.Error is null);
+            Output.Print(asJson, result.Guests, PlainText.Line($"{moved} of {result.Guests.Count} guests moved to '{result.Target}'"));
+            return result.Failure is { } failure ? Failures.Report(failure.Message, $"{failure.Code}") : 0;
         });
         return command.In(DomainScope.Deferred);
     }
+
+    static void Print(EvacuatedGuest outcome) =>
+        Console.Out.WriteLine(PlainText.Line($"{outcome.Guest}: {(outcome.Error is { } why ? $"not moved: {why}" : outcome.Result)}"));
 }

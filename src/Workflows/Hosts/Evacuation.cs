@@ -1,26 +1,37 @@
-using System.Diagnostics;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Monitor.Guests;
-using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.Workflows.Hosts;
 
 /// <param name="Result"><c>migrated</c>, <c>started</c> or <c>left</c>.</param>
 sealed record EvacuatedGuest(string Guest, string Result, string? Error = null);
 
+/// <param name="Failure">Why the host is not known to be free of guests; null if it is.</param>
+sealed record EvacuationResult(string Target, IReadOnlyList<EvacuatedGuest> Guests, Refusal? Failure);
+
 /// <summary>Moves a host's guests to another host, one at a time. It keeps no state, and can be repeated.</summary>
 /// <remarks>It only requests migrations and starts. R10, R11 and F2 keep a guest from running twice.</remarks>
 /// <param name="nodes">This host's node of each domain.</param>
-sealed class Evacuation(List<string> nodes, string transport, bool asJson, CancellationToken stop)
+/// <param name="virsh">Null if virsh is not installed.</param>
+sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, RunVirsh? virsh, string transport)
 {
-    static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(20), RetryDelay = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20), RetryDelay = TimeSpan.FromSeconds(3);
 
     readonly List<EvacuatedGuest> outcomes = [];
-    readonly Stopwatch elapsed = Stopwatch.StartNew();
+    readonly List<GuestReply> watched = [];
+    readonly List<(string Node, DefinitionReply Guest)> registered = [];
+    readonly long began = context.Clock.GetTimestamp();
     string source = "", target = "";
 
-    /// <returns>The exit code.</returns>
-    public async Task<int> RunAsync(string host, string to)
+    /// <summary>The host that runs the command, if <c>nodes</c> are its own.</summary>
+    string? here;
+
+    /// <summary>Why a node of the source host did not respond; null if all did.</summary>
+    string? silence;
+
+    /// <summary>Receives each guest's outcome as soon as it is known.</summary>
+    public Action<EvacuatedGuest> Report { get; init; } = _ => { };
+
+    public async Task<EvacuationResult> RunAsync(string host, string to)
     {
         await ChooseHostsAsync(host, to);
         if (await ClusterManager.StandbyCommandAsync(source) is { } standby)
@@ -28,47 +39,36 @@ sealed class Evacuation(List<string> nodes, string transport, bool asJson, Cance
             throw Refusal.Conflict("a cluster manager runs the guests, and would undo their moves. "
                 + $"Run '{standby}' and 'spm host maintenance {Shell.Word(source)} on' instead.");
         }
-        List<GuestReply> running = [];
-        List<(string Node, DefinitionReply Guest)> registered = [];
-        string? silence = null;
         foreach (var url in nodes)
         {
-            await using var node = TokenClient.OfUser(url, AnswerTimeout);
-            if ((await node.HostsAsync()).All(one => one.Name != source)
-                || LocalDomain.Is((await node.AskAsync(new GetDomainRequest())).Kind))
-            {
-                continue;
-            }
-            registered.AddRange((await node.DefinitionsAsync()).Where(guest => guest.Host == source).Select(guest => (url, guest)));
-            try
-            {
-                await node.SetPreferencesAsync(source, new HostWishesRequest(null, Maintenance: true));
-                running.AddRange(await (await node.OnAsync(source)).GuestsAsync());
-            }
-            catch (Refusal down) when (down.Code != RefusalCode.Denied)
-            {
-                silence = down.Message;
-            }
+            await BeginMaintenanceAsync(url);
         }
-        await MigrateAsync([.. running.DistinctBy(guest => guest.Qmp)]);
-        DefinitionVerbs.Warn(silence is null ? []
-            : [$"'{source}' is not in maintenance, and only its registered guests are known: {silence}"]);
-        foreach (var (url, guest) in registered.Where(one => outcomes.TrueForAll(done => done.Guest != one.Guest.Name)))
+        foreach (var guest in watched.DistinctBy(guest => guest.Qmp).Where(guest => !IsOfLibvirt(guest)))
         {
-            await (guest.State is DefinitionReply.Stopped ? Task.CompletedTask
-                : TryAsync(guest.Name, "started", () => StartAsync(url, guest)));
+            Add(new(guest.Name, "left", "libvirt does not manage it. Use 'spm guest migrate'."));
         }
-        var left = outcomes.FindAll(one => one.Error is not null);
-        Output.Print(asJson, outcomes, PlainText.Line($"{outcomes.Count - left.Count} of {outcomes.Count} guests moved to '{target}'"));
-        return left is [] ? 0 : Failures.Report(
-            $"not moved from '{source}': {string.Join(", ", left.Select(one => one.Guest))}. " + (silence is null ? "Fix the causes"
-                : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'")
-            + ", and repeat the command.", nameof(RefusalCode.Conflict));
+        var isUp = silence is null || watched is not [];
+        if (isUp)
+        {
+            await MigrateAllAsync();
+        }
+        if (silence is not null)
+        {
+            context.Warn($"'{source}' is not in maintenance, and only its registered guests are known: {silence}");
+        }
+        await StartRegisteredAsync();
+        if (!isUp && outcomes is [])
+        {
+            await FindGuestsWithoutNodeAsync();
+        }
+        return new(target, outcomes, DescribeFailure());
     }
+
+    static bool IsOfLibvirt(GuestReply guest) => LibvirtAddress.DomainOf(guest.Qmp) is not null;
 
     async Task ChooseHostsAsync(string host, string to)
     {
-        await using var node = TokenClient.OfUser(nodes[0], AnswerTimeout);
+        await using var node = context.Connect(nodes[0], ReplyTimeout);
         var hosts = await node.HostsAsync();
         HostReply Find(string name) => hosts.Where(one => one.Name == name || $"{one.HostId}" == name).MaxBy(one => one.State == "live")
             ?? throw Refusal.NotFound($"the pool has no host '{name}'. 'spm host list' shows its hosts.");
@@ -77,76 +77,174 @@ sealed class Evacuation(List<string> nodes, string transport, bool asJson, Cance
         {
             throw Refusal.Invalid($"'{target}' is {(source == target ? "the host to evacuate" : "in maintenance")}. Choose another --to.");
         }
+        if (node.Address.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal) || ThisHost.IsHere(node.Address))
+        {
+            here = (await node.StatusAsync()).Name;
+        }
         // This fails if the target does not respond.
         await node.OnAsync(target);
     }
 
-    async Task MigrateAsync(List<GuestReply> watched)
+    /// <summary>Also collects the guests that the domain knows on the source host.</summary>
+    async Task BeginMaintenanceAsync(string url)
     {
-        foreach (var guest in watched.Where(guest => LibvirtAddress.DomainOf(guest.Qmp) is null))
-        {
-            Note(new(guest.Name, "left", "libvirt does not manage it. Use 'spm guest migrate'."));
-        }
-        if (watched.TrueForAll(guest => LibvirtAddress.DomainOf(guest.Qmp) is null))
+        await using var node = context.Connect(url, ReplyTimeout);
+        if ((await node.HostsAsync()).All(one => one.Name != source) || LocalDomain.Is((await node.AskAsync(new GetDomainRequest())).Kind))
         {
             return;
         }
-        await using var node = TokenClient.OfUser(nodes[0]);
-        var isLocal = node.Address.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal) || ThisHost.IsHere(node.Address);
-        var here = isLocal ? (await node.StatusAsync()).Name : null;
-        string UriOf(string host) => host == here ? "qemu:///system" : $"qemu+{transport}://{host}/system";
-        async Task<string[]> VirshAsync(params string[] words) =>
-            (await HostTool.RunAsync("libvirt-clients", "virsh", [$"--connect={UriOf(source)}", .. words]))
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var persistent = await VirshAsync("list", "--persistent", "--name");
-        // libvirt also lists the guests that have no disk in the pool.
-        foreach (var guest in await VirshAsync("list", "--name"))
+        registered.AddRange((await node.DefinitionsAsync()).Where(guest => guest.Host == source).Select(guest => (url, guest)));
+        try
         {
-            string[] definition = persistent.Contains(guest) ? ["--persistent", "--undefinesource"] : [];
-            await TryAsync(guest, "migrated", () =>
-                VirshAsync(["migrate", "--live", "--auto-converge", .. definition, "--domain", guest, "--desturi", UriOf(target)]));
+            await node.SetPreferencesAsync(source, new HostWishesRequest(null, Maintenance: true));
+            await node.OnAsync(source);
+            watched.AddRange(await node.GuestsAsync());
+        }
+        catch (Refusal down) when (down.Code != RefusalCode.Denied)
+        {
+            silence = down.Message;
+        }
+    }
+
+    HostLibvirt LibvirtOf(string host) => new(virsh!, host == here ? "qemu:///system" : $"qemu+{transport}://{host}/system");
+
+    /// <summary>Only libvirt knows all of the host's guests, so it is asked first and last.</summary>
+    async Task MigrateAllAsync()
+    {
+        if (virsh is null)
+        {
+            if (watched.Exists(IsOfLibvirt))
+            {
+                throw Refusal.Unavailable("virsh is not installed; install the package libvirt-clients.");
+            }
+            if (source != here)
+            {
+                context.Warn($"virsh is not installed, so libvirt guests without disks in the pool may still run on '{source}'.");
+            }
+            return;
+        }
+        var (from, to) = (LibvirtOf(source), LibvirtOf(target));
+        var persistent = await from.ListAsync("--persistent");
+        var autostart = await from.ListAsync("--autostart");
+        foreach (var guest in await from.ListAsync())
+        {
+            await TryAsync(guest, "migrated", async () =>
+            {
+                await from.MigrateAsync(guest, to, movesDefinition: persistent.Contains(guest));
+                if (autostart.Contains(guest))
+                {
+                    await CarryAutostartAsync(guest, to);
+                }
+            });
+        }
+        foreach (var guest in (await from.ListAsync()).Where(guest => !outcomes.Exists(one => one.Guest == guest && one.Error is not null)))
+        {
+            outcomes.RemoveAll(one => one.Guest == guest);
+            Add(new(guest, "left", "it was started during the evacuation."));
+        }
+    }
+
+    async Task CarryAutostartAsync(string guest, HostLibvirt to)
+    {
+        try
+        {
+            await to.EnableAutostartAsync(guest);
+        }
+        catch (Refusal failed)
+        {
+            context.Warn($"guest '{guest}' has lost its autostart flag. Run 'virsh autostart {Shell.Word(guest)}' on '{target}': "
+                + failed.Message);
+        }
+    }
+
+    async Task StartRegisteredAsync()
+    {
+        foreach (var (url, guest) in registered)
+        {
+            if (guest.State != DefinitionReply.Stopped && !outcomes.Exists(done => done.Guest == guest.Name))
+            {
+                await TryAsync(guest.Name, "started", () => StartAsync(url, guest));
+            }
         }
     }
 
     async Task StartAsync(string url, DefinitionReply guest)
     {
-        await using var node = await TokenClient.OfUser(url).OnAsync(target);
+        await using var node = context.Connect(url);
+        await node.OnAsync(target);
         // The failed host may have been the SPM, whose successor must first take over.
         var patience = TimeSpan.FromSeconds((await node.StatusAsync()).FailoverBoundSeconds) + 2 * FenceAgents.Limit;
-        for (var isFirst = true; ; isFirst = false, await Task.Delay(RetryDelay, stop))
+        for (var isFirst = true; ; isFirst = false)
         {
             try
             {
-                DefinitionVerbs.Warn((await node.StartGuestAsync($"{guest.Uuid}")).Warnings);
+                foreach (var warning in (await node.StartGuestAsync($"{guest.Uuid}")).Warnings ?? [])
+                {
+                    context.Warn(warning);
+                }
                 return;
             }
-            catch (Refusal later) when (later.Reason == AttachRequest.HostSilent && elapsed.Elapsed < patience)
+            catch (Refusal later) when (later.Reason == AttachRequest.HostSilent && context.Clock.GetElapsedTime(began) < patience)
             {
-                await Console.Error.WriteAsync(isFirst ? PlainText.Line($"spm: waiting for '{source}' to be fenced") + '\n' : "");
+                if (isFirst)
+                {
+                    context.Note($"waiting for '{source}' to be fenced");
+                }
             }
+            await Task.Delay(RetryDelay, context.Clock, context.Stop);
+        }
+    }
+
+    /// <summary>Guests outlive their node, so a host whose node is down may still run some.</summary>
+    async Task FindGuestsWithoutNodeAsync()
+    {
+        if (virsh is null)
+        {
+            return;
+        }
+        try
+        {
+            foreach (var guest in await LibvirtOf(source).ListAsync().WaitAsync(ReplyTimeout, context.Clock, context.Stop))
+            {
+                Add(new(guest, "left", $"it runs on '{source}', whose node does not respond. Start that node."));
+            }
+        }
+        catch (Exception down) when (down is Refusal or TimeoutException)
+        {
+            // Neither the node nor libvirt responds, as on a host that is powered off.
         }
     }
 
     async Task TryAsync(string guest, string result, Func<Task> move)
     {
-        stop.ThrowIfCancellationRequested();
+        context.Stop.ThrowIfCancellationRequested();
         try
         {
             await move();
-            Note(new(guest, result));
+            Add(new(guest, result));
         }
         catch (Refusal failed)
         {
-            Note(new(guest, "left", failed.Message));
+            Add(new(guest, "left", failed.Message));
         }
     }
 
-    void Note(EvacuatedGuest outcome)
+    void Add(EvacuatedGuest outcome)
     {
         outcomes.Add(outcome);
-        if (!asJson)
+        Report(outcome);
+    }
+
+    Refusal? DescribeFailure()
+    {
+        var left = outcomes.Where(one => one.Error is not null).Select(one => one.Guest).ToList();
+        if (left is [])
         {
-            Console.Out.WriteLine(PlainText.Line($"{outcome.Guest}: {(outcome.Error is { } why ? $"not moved: {why}" : outcome.Result)}"));
+            return null;
         }
+        var advice = silence is null
+            ? "Fix the causes"
+            : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'";
+        return Refusal.Conflict($"not moved from '{source}': {string.Join(", ", left)}. {advice}, and repeat the command.");
     }
 }

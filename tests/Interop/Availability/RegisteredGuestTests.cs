@@ -93,8 +93,10 @@ public sealed class RegisteredGuestTests
             truncate -s 1M /run/guest/local; virsh attach-disk stuck /run/guest/local vdb --config; virsh start stuck
             """);
         await a.RefusedAsync("spm guest register stuck", "vdb", "spm guest import stuck");
+        await a.DoAsync("virsh autostart one");
         await a.RefusedAsync("spm host evacuate hosta --to hostb --transport tcp", "2 of 3 guests moved", "stuck: not moved");
         await Task.WhenAll(one.RunsOnAsync(b), two.RunsOnAsync(b), stuck.RunsOnAsync(a));
+        Assert.Equal("one", await b.DoAsync("virsh list --autostart --name"));
         await a.RefusedAsync("spm host evacuate hostb --to hosta", "in maintenance");
         await a.DoAsync("spm host maintenance hosta off; spm guest import stuck; spm guest list --all | grep 'stuck.*hosta *1-'");
         await a.BecomeSpmAsync();
