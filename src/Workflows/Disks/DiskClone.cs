@@ -8,30 +8,17 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
     public async Task<VolumeReply> RunAsync(CloneDiskRequest asked)
     {
         var disk = await DiskCatalog.SummaryAsync(pool, asked.Disk);
+        var wanted = asked.Snapshot?.Trim();
+        // This precedes the check of the name, which fails if an interrupted clone has completed its copy.
+        var top = wanted is null ? await RemoveLeftoverAsync(disk) : disk.Top;
         var request = await new DiskSteps(context, pool).NewDiskAsync(asked.Name, asked.Request ?? DiskSteps.NewId());
-        Task<VolumeReply> CopyAsync(VolumeReply source) =>
-            pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, context.Progress, context.Stop);
-        VolumeReply? Find(string name) => disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == name || one.Volume == name);
-
-        if (asked.Snapshot?.Trim() is { } wanted)
+        if (wanted is not null)
         {
-            // The content that a restore has replaced is named like a snapshot, but is not in the chain.
-            return await CopyAsync(Find(wanted)
-                ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
-                ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See "
-                    + $"'spm snapshot list {Shell.Word(disk.Name)}'."));
+            return await CopyAsync(request, await FindSnapshotAsync(disk, wanted));
         }
-        var top = disk.Top;
-        if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
+        if (!await IsWrittenAsync(top))
         {
-            // An interrupted clone has left it, so its content is outdated.
-            var merged = await MergeAsync(top.Volume, DiskSummary.SnapshotName(left));
-            top = disk.Snapshots[0] == left ? merged : top;
-        }
-        if (pool is not NodeClient node || LocalDomain.Is((await node.StatusAsync()).Kind)
-            || (await node.AskAsync(new ListSnapshotsRequest(top.Volume))).Host is null)
-        {
-            return await CopyAsync(top);
+            return await CopyAsync(request, top);
         }
         var quiet = new DiskRunner(context with { Progress = new() }, pool);
         var snapshot = Snapshot.FreeNameIn(disk);
@@ -39,12 +26,42 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
         try
         {
             await TemporarySnapshot.LabelAsync(pool, top);
-            return await CopyAsync(top);
+            return await CopyAsync(request, top);
         }
         finally
         {
             await TryMergeAsync(above, top.Alias ?? above, snapshot);
         }
+    }
+
+    Task<VolumeReply> CopyAsync(CreateVolumeRequest request, VolumeReply source) =>
+        pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, context.Progress, context.Stop);
+
+    async Task<bool> IsWrittenAsync(VolumeReply top) => pool is NodeClient node && !LocalDomain.Is((await node.StatusAsync()).Kind)
+        && (await node.AskAsync(new ListSnapshotsRequest(top.Volume))).Host is not null;
+
+    /// <remarks>The content that a restore has replaced is named like a snapshot, but is not in the chain.</remarks>
+    async Task<VolumeReply> FindSnapshotAsync(DiskSummary disk, string wanted) =>
+        disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == wanted || one.Volume == wanted)
+        ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
+        ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {Shell.Word(disk.Name)}'.");
+
+    /// <summary>Merges the snapshot of an interrupted clone, whose content is outdated.</summary>
+    /// <returns>The disk's top afterwards.</returns>
+    async Task<VolumeReply> RemoveLeftoverAsync(DiskSummary disk)
+    {
+        // A user may have taken it, or a clone that was interrupted before it could label its snapshot.
+        if (disk.Snapshots.Any(one => DiskSummary.SnapshotName(one) == Snapshot.Name && !Snapshot.Is(one)))
+        {
+            context.Note($"the snapshot '{Snapshot.Name}' is kept, because it is not marked as temporary. If you do not need it, run "
+                + $"'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(Snapshot.Name)}'.");
+        }
+        if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is not { } left)
+        {
+            return disk.Top;
+        }
+        var merged = await MergeAsync(disk.Top.Volume, DiskSummary.SnapshotName(left));
+        return disk.Snapshots[0] == left ? merged : disk.Top;
     }
 
     /// <remarks>The merge also runs after a cancellation.</remarks>

@@ -24,6 +24,10 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
             (Domain: target, Volumes: await AskAsync(target.Node, new ListVolumesRequest()))));
         var volumes = await AskAsync(source, new ListVolumesRequest());
         var steps = DrainPlan.Build(volumes, targets.Select(one => (one.Domain, one.Volumes.Select(volume => volume.Volume).ToHashSet())));
+        if ((await node.AskAsync(new GetDomainRequest())).Space.State == "closed")
+        {
+            await RelinkEarlierMovesAsync(targets.Select(one => (one.Domain.Node, one.Volumes)));
+        }
         await SpaceChange.RunAsync(node, new SpaceRequest(State: "closed"));
         // An interrupted move may have removed a disk here before its copy became usable.
         var unfinished = targets.SelectMany(one => one.Volumes.Where(copy => copy is { State: "arriving", Role: "leaf" }
@@ -41,6 +45,22 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
         {
             throw Refusal.Conflict(
                 $"the drain is incomplete; volumes left in '{source.Name}': {left}. Fix the causes, and repeat the command.");
+        }
+    }
+
+    /// <summary>A move outlives the drain that started it, which then has not updated libvirt's definitions.</summary>
+    async Task RelinkEarlierMovesAsync(IEnumerable<(DomainNode Domain, IReadOnlyList<VolumeReply> Volumes)> targets)
+    {
+        var liveTasks = await PoolHosts.TasksAsync(context.Connect, node, host => host.GuestTasksAsync());
+        foreach (var (domain, volumes) in targets)
+        {
+            await using var there = context.Connect(domain.Url);
+            var moved = liveTasks.Concat(await there.TasksAsync()).Where(task => task is { Kind: "move", State: "done" })
+                .Select(task => task.Result?.Volume).ToHashSet();
+            foreach (var volume in volumes.Where(volume => moved.Contains(volume.Volume)))
+            {
+                await new DomainPair(context, source.Url, domain.Url).RelinkAsync(volume);
+            }
         }
     }
 

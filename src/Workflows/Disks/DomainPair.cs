@@ -23,9 +23,23 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         await RequireProtectionAsync(volume);
         await DependentGuests.RefuseSavedAsync(context.Connect, from, volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
-        var moved = await AcrossFailoversAsync(() => RunningGuest.ChooseAsync(context, from, work,
-            live: async running => RunningGuest.ResultOf(await running.FollowAsync()),
-            stopped: _ => FetchAsync(new ArrivalRequest("", volume))));
+        VolumeReply moved;
+        try
+        {
+            moved = await AcrossFailoversAsync(() => RunningGuest.ChooseAsync(context, from, work,
+                live: async running => RunningGuest.ResultOf(await running.FollowAsync()),
+                stopped: _ => FetchAsync(new ArrivalRequest("", volume))));
+        }
+        catch (Refusal gone) when (UpdatesLibvirt && (gone.Code == RefusalCode.NotFound || from == to))
+        {
+            // The move of an interrupted attempt may have completed, but that attempt has not updated libvirt.
+            var there = await DomainQuery.AskOneAsync(context.Connect, to, node => node.AskAsync(new GetVolumeRequest(volume)));
+            if (there.Value is { State: "ready" } arrived)
+            {
+                await RelinkAsync(arrived);
+            }
+            throw;
+        }
         if (UpdatesLibvirt)
         {
             await RelinkAsync(moved);
