@@ -1,4 +1,3 @@
-using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -31,9 +30,13 @@ static class FenceCheck
     {
         try
         {
-            return await ClusterManager.ReadConfigurationAsync() is not { } cib
-                || (await node.AskAsync(new GetDomainRequest())).Kind is var kind && LocalDomain.Is(kind) ? []
-                : ClusterManager.Check(cib, [.. (await node.HostsAsync()).Select(host => host.Name)], !hasAgent && kind == "block");
+            if (await ClusterManager.ReadConfigurationAsync() is not { } cib)
+            {
+                return [];
+            }
+            var kind = (await node.AskAsync(new GetDomainRequest())).Kind;
+            var hosts = (await node.HostsAsync()).Select(host => host.Name).ToList();
+            return LocalDomain.Is(kind) ? [] : new PacemakerCheck(cib).Run(hosts, lacksAgent: !hasAgent && kind == "block");
         }
         catch (Refusal)
         {

@@ -26,6 +26,46 @@ public sealed class PacemakerTests
         await guest.VerifyAsync(rack.B, stops: 2);
     }
 
+    [Fact(Explicit = true)]
+    public async Task A_guest_may_take_a_minute_to_migrate_and_to_shut_down_and_a_failed_migration_is_not_repeated()
+    {
+        const string Log = "/var/log/pacemaker/pacemaker.log";
+        await using var rack = await Rack.StartAsync(Agent);
+        var guest = await CountingGuest.CreateAsync(rack, then: """
+            virsh dumpxml vm | sed "s/>32768</>131072</" | virsh define /dev/stdin; spm guest register vm; virsh start vm
+            """);
+        await guest.RunsOnAsync(rack.A);
+        await rack.ManageAsync(guest, forcesStop: false);
+
+        // 64 MiB of unused memory get random content, which takes a minute at 1 MiB/s.
+        await rack.A.DoAsync("""
+            qemu=$(cat /run/libvirt/qemu/vm.pid)
+            memory=$(virsh qemu-monitor-command vm --hmp gpa2hva 0x2000000 | grep -o '0x[0-9a-f]*' | tail -n 1)
+            dd if=/dev/urandom of=/proc/$qemu/mem bs=1M count=64 iflag=fullblock seek=$((memory)) oflag=seek_bytes conv=notrunc
+            virsh migrate-setspeed vm 1
+            crm node standby hosta
+            """);
+        await rack.A.UntilAsync("virsh domjobinfo vm | grep -E 'Time elapsed: *[5-9][0-9]{4} '");
+        await guest.RunsOnAsync(rack.B);
+        await rack.A.DoAsync("crm_resource --wait; crm node online hosta");
+        await rack.SettledAsync(guest, rack.B);
+        Assert.Equal("1", await rack.A.DoAsync($"grep -c 'Result of migrate_to operation for vm on hosta: ok' {Log}"));
+
+        // After a failed migration, Pacemaker shuts the guest down and starts it on the other host.
+        await rack.B.DoAsync("virsh migrate-setspeed vm 1; crm node standby hostb");
+        await rack.B.UntilAsync("virsh domjobinfo vm | grep -E 'Time elapsed: *[1-9][0-9]{4} '");
+        await rack.B.DoAsync("virsh domjobabort vm");
+        await rack.B.UntilAsync($"grep 'Issuing graceful shutdown' {Log}");
+        await Task.Delay(TimeSpan.FromSeconds(65));
+        await guest.RunsOnAsync(rack.B);
+        // The guest has no operating system that would power it off.
+        await rack.B.DoAsync("virsh qemu-monitor-command vm --hmp quit || true");
+        await guest.RunsOnAsync(rack.A);
+        Assert.Equal("1", await rack.B.DoAsync($"grep -c 'Result of migrate_to operation for vm on hostb' {Log}"));
+        await rack.B.DoAsync($"test $(grep -c 'Issuing forced shutdown' {Log}) = 0");
+        await guest.VerifyAsync(rack.A, stops: 1);
+    }
+
     [Theory(Explicit = true)]
     [InlineData(false, "proven", 3)]
     [InlineData(true, "quick", 1)]

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using OvirtSpm.Interop.Cli;
 
 namespace OvirtSpm.Interop.Availability;
@@ -23,7 +24,7 @@ sealed class Rack : IAsyncDisposable
     public static async Task<Rack> StartAsync(string? agent, string options = ShortTimeouts, string? next = null)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
-        foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm_mon", "chattr" })
+        foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm", "chattr" })
         {
             Assert.SkipUnless(CliTool.Exists(tool), $"{tool} is not installed; './spm test libvirt' installs it as root on Debian");
         }
@@ -70,28 +71,21 @@ sealed class Rack : IAsyncDisposable
 
     public async Task DoAsync(params string[] words) => (await RunAsync(words)).Succeeded();
 
-    /// <summary>Follows the manual's recipe for a running guest. The guest ignores ACPI, and so needs <c>force_stop</c>.</summary>
-    public async Task ManageAsync(CountingGuest guest, int retrySeconds = 5)
+    /// <summary>Runs the manual's recipe for a running guest. The hosts have no SSH, so they migrate over TCP.</summary>
+    /// <param name="forcesStop">The guest ignores ACPI, so Pacemaker would otherwise wait for the whole timeout.</param>
+    public async Task ManageAsync(CountingGuest guest, bool forcesStop = true)
     {
-        static string Set(string kind, string id, string pairs) => $"<{kind}_attributes id='{id}'>" + string.Concat(pairs.Split(' ')
-            .Select(pair => pair.Split('=')).Select(pair => $"<nvpair id='{id}-{pair[0]}' name='{pair[0]}' value='{pair[1]}'/>"))
-            + $"</{kind}_attributes>";
-        var operations = "monitor start stop migrate_to migrate_from".Split(' ')
-            .Select(name => $"<op id='{name}' name='{name}' timeout='300' interval='{(name == "monitor" ? 10 : 0)}'/>");
+        var block = File.ReadAllText(Clone.At("docs/high-availability.md")).Split("```").Single(part => part.Contains("VirtualDomain \\"));
+        var recipe = Regex.Replace(block, @"\bdb\b", guest.Name)
+            .Replace("migration_transport=ssh", $"migration_transport=tcp force_stop={(forcesStop ? "true" : "false")}")
+            .Replace("spm doctor", "{ spm doctor || true; } | grep '^ok  *pacemaker'");
         await B.UntilAsync($"test -e /var/lib/spm/guests/{guest.Name}.xml");
         await A.UntilAsync("crm_mon -1 | grep 'Online:.*hosta hostb'");
         await A.DoAsync($"""
-            crm_attribute -n stonith-action -v off
-            cibadmin --replace --scope resources --xml-text "<resources>
-            <primitive id='power' class='stonith' type='fence_rack'>
-              {Set("instance", "p", "pcmk_host_list=hosta,hostb pcmk_delay_base=hosta:0s;hostb:5s")}
-            </primitive>
-            <primitive id='{guest.Name}' class='ocf' provider='heartbeat' type='VirtualDomain'>
-              {Set("instance", "i", $"config=/var/lib/spm/guests/{guest.Name}.xml hypervisor=qemu:///system migration_transport=tcp "
-                + "force_stop=true autoset_utilization_cpu=0 autoset_utilization_host_memory=0 autoset_utilization_hv_memory=0")}
-              {Set("meta", "m", $"allow-migrate=true resource-stickiness=100 failure-timeout={retrySeconds}s")}
-              <operations>{string.Concat(operations)}</operations>
-            </primitive></resources>"
+            cibadmin --replace --scope resources --xml-text "<resources><primitive id='power' class='stonith' type='fence_rack'>
+            <instance_attributes id='p'><nvpair id='hosts' name='pcmk_host_list' value='hosta,hostb'/>
+            <nvpair id='delays' name='pcmk_delay_base' value='hosta:0s;hostb:5s'/></instance_attributes></primitive></resources>"
+            {recipe}
             """);
         await SettledAsync(guest, A);
     }

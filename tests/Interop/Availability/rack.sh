@@ -111,7 +111,7 @@ ready() {
 install_host() {
     mkdir -p "$RACK/$1"; cd "$RACK/$1"
     mkdir -p etc/{libvirt/hooks/qemu.d,spm/fence,corosync} lib/{spm,corosync,pacemaker/{cib,pengine,cores,blackbox}} \
-        log/{libvirt,pacemaker} cache guest
+        log/{libvirt,pacemaker,crmsh} cache guest
     chmod 777 guest
     [[ ! -e $RACK/cluster ]] || chown -R hacluster:haclient {lib,log}/pacemaker
     install "${self%/tests/*}/packaging/libvirt-hook" etc/libvirt/hooks/qemu.d/spm
