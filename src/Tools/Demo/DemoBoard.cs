@@ -1,6 +1,6 @@
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>The state of a demo run as rows of text, for the live table or the plain output.</summary>
+/// <summary>The state of a demo run as rows of text, for the live table.</summary>
 sealed class DemoBoard
 {
     public static readonly string[] HostColumns = ["host", "role", "epoch", "lease margin", "commits"];

@@ -50,9 +50,6 @@ static class DemoRun
             ["failover", $"{summary.FailoverSeconds:0.00} s, bound {summary.FailoverBoundSeconds:0.0} s"],
             ["commits", $"{summary.Commits}, {summary.RequestsPerCommit:0.00} requests each"],
         ]);
-        Console.Out.WriteLine();
-        Console.Out.WriteLine("The pool's event log, as printed by 'spm events':");
-        Output.WriteTable(EventRows.Columns, EventRows.Of(summary.History ?? []));
         if (options.Keep is { } kept)
         {
             Console.Out.WriteLine();

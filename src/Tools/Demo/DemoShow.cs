@@ -45,8 +45,10 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
             await StartGuestsAsync(cluster, WritePlan.Demo(paced), guests, stop);
 
             var failover = await WriteThroughFailoverAsync(cluster, guests, killAfter, paced, stop);
+            await cluster.PollAsync(stop);
             foreach (var guest in guests)
             {
+                ReportWrites(cluster, guest);
                 await guest.ShutDownAsync(stop);
             }
             await cluster.PollAsync(stop);
@@ -69,6 +71,13 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
                 node.Dispose();
             }
         }
+    }
+
+    void ReportWrites(ClusterWatch cluster, DemoGuest guest)
+    {
+        var disk = cluster.GuestsOf(guest.Host).FirstOrDefault(reply => reply.Name == guest.Name)?.Disks.FirstOrDefault();
+        var growth = disk is { Extends: > 0 } ? $"; its disk was extended {disk.Extends} times, to {disk.AllocatedBytes >> 20} MiB" : "";
+        view.Report($"{guest.Name} wrote {guest.Writer.WrittenBytes >> 20} MiB{growth}");
     }
 
     void ExplainTimeouts()

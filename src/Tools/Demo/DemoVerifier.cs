@@ -49,11 +49,7 @@ sealed class DemoVerifier(
         return (verified, skipped);
     }
 
-    void Add(VerifiedFact fact)
-    {
-        (fact.IsMissing ? skipped : verified).Add(fact);
-        view.Report($"{(fact.IsMissing ? "skipped" : fact.Ok ? "ok" : "FAILED")}  {fact.Tool}: {fact.What}");
-    }
+    void Add(VerifiedFact fact) => (fact.IsMissing ? skipped : verified).Add(fact);
 
     async Task<VerifiedFact[]> CheckGuestAsync(DemoGuest guest, CancellationToken stop)
     {
@@ -79,7 +75,6 @@ sealed class DemoVerifier(
         {
             // Skip instead of failing: the pool does not need sanlock, so it is often not installed.
             skipped.Add(new("sanlock", "it is not installed; install the package sanlock, or set SPM_SANLOCK to the program", false));
-            view.Report("skipped  sanlock: it is not installed");
             return;
         }
         foreach (var fact in facts)
@@ -117,11 +112,10 @@ sealed class DemoVerifier(
         {
             return VerificationDevice.Open(lun);
         }
-        catch (UnauthorizedAccessException refused)
+        catch (UnauthorizedAccessException)
         {
             skipped.Add(new("vgck", "lvm2 reads only block devices, and a loop device needs root", false));
             skipped.Add(skipped[^1] with { Tool = "lvs" });
-            view.Report($"skipped  vgck, lvs: {refused.Message}; run as root for these");
             return null;
         }
     }
