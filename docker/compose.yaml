@@ -1,6 +1,12 @@
-# A cluster on one machine: three nodes on one file as LUN, Prometheus and Grafana.
+# A demonstration on one machine: three nodes on one file as LUN, Prometheus and Grafana.
 #   docker compose -f docker/compose.yaml up --build
 #   http://127.0.0.1:7401 to 7403 the nodes, :9090 Prometheus, :3000 Grafana
+# No guest can use this pool, because the sockets of its disks stay inside the containers. Do not keep data in it.
+#
+# tests/docker.sh builds the image's last stage with buildah, and runs the commands of the services lun, node1 to node3 and prometheus
+# in namespaces. These have never run: Docker and Compose themselves (with their seccomp profile and published ports), the image's
+# first stage, the images from registries, and Grafana. The dashboard is only checked against Grafana's schema and Prometheus.
+#
 # There is no watchdog in a container: a host that hangs is not reset (the nodes say so in status and metrics).
 # A node is told its own address: it is what the others read from the LUN to find the leader.
 name: ovirt-spm

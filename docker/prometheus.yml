@@ -8,9 +8,4 @@ scrape_configs:
   - job_name: ovirt-spm
     metrics_path: /metrics
     static_configs:
-      - targets: ["node1:7400"]
-        labels: { host: node1 }
-      - targets: ["node2:7400"]
-        labels: { host: node2 }
-      - targets: ["node3:7400"]
-        labels: { host: node3 }
+      - targets: ["node1:7400", "node2:7400", "node3:7400"]
