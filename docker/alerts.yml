@@ -37,8 +37,9 @@ groups:
         annotations:
           summary: The node on {{ or $labels.host $labels.instance }} is not responding
           description: >-
-            The node or its host is down, or unreachable over the network. While the node is down, its guests' I/O blocks, and
-            after 25 s the guests are paused.
+            The node or its host is down, or unreachable over the network. If only the node is down, guests whose disks it serves
+            over NBD are paused after 25 s. Guests on device-mapper run until a disk needs more space, and guests in a directory or on
+            local storage keep running.
           runbook: docs/troubleshooting.md#a-node-is-down
 
       - alert: SpmHostNotReached

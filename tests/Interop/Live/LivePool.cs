@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Interop.Demo;
