@@ -23,4 +23,8 @@ public sealed record BackedUpDisk(string Image, string? Alias = null)
 }
 
 /// <param name="Since">The last successful backup, or the first attempt if none has succeeded.</param>
-public sealed record BackupAgeReply(BackedUpDisk Disk, DateTimeOffset Since);
+public sealed record BackupAgeReply(BackedUpDisk Disk, DateTimeOffset Since)
+{
+    /// <summary>Set if no backup has succeeded, so that <see cref="Since"/> is the first attempt.</summary>
+    public bool? NeverSucceeded { get; init; }
+}

@@ -19,5 +19,11 @@ public sealed record TaskReply(
     /// <summary>Set for a clone, compaction, move or drain that a node runs as a sequence of other tasks.</summary>
     public DiskTaskDetails? Details { get; init; }
 
+    /// <summary>When the task started, by its node's clock. Null if that is not known, and from nodes before version 1.2.0.</summary>
+    public DateTimeOffset? Started { get; init; }
+
+    /// <summary>When the task ended, by its node's clock.</summary>
+    public DateTimeOffset? Ended { get; init; }
+
     public bool HasEnded => State is "done" or "failed" or "cancelled";
 }

@@ -54,6 +54,10 @@ public sealed record VolumeReply(
     /// <summary>The hosts of <see cref="ActiveOn"/>, for programs. Null if there are none, and from nodes before version 1.2.0.</summary>
     public IReadOnlyList<ActiveHost>? ActiveHosts { get; init; }
 
+    /// <summary>For a snapshot: the Unix time at which it was taken. Only the node's web UI reads it, so it is not sent.</summary>
+    [JsonIgnore]
+    public long? TakenUnixSeconds { get; init; }
+
     /// <summary>Set for a snapshot that a clone, a compaction or a drain took for itself.</summary>
     public bool? Temporary { get; init; }
 

@@ -12,6 +12,7 @@ sealed class BackupAges : IBackupAges
     readonly Lock gate = new();
     readonly string path, locations;
     readonly TimeProvider clock;
+    List<BackupAgeReply>? ages;
 
     public BackupAges(string state, Guid domain, Meter meter, TimeProvider clock)
     {
@@ -24,6 +25,18 @@ sealed class BackupAges : IBackupAges
             description: "Time since this host's last successful automatic backup of a disk.");
     }
 
+    /// <remarks>The web UI asks every second, so the file is read only once.</remarks>
+    public IReadOnlyList<BackupAgeReply> Ages
+    {
+        get
+        {
+            lock (gate)
+            {
+                return ages ??= Read<BackupAgeReply>(path);
+            }
+        }
+    }
+
     public IReadOnlyList<BackupLocation> Locations => Read<BackupLocation>(locations);
 
     public IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes)
@@ -34,9 +47,11 @@ sealed class BackupAges : IBackupAges
         {
             var known = Read<BackupAgeReply>(path).Select(age =>
                 !disks.Contains(age.Disk) && tops[age.Disk.Image].ToList() is [var renamed] ? age with { Disk = renamed } : age);
-            var reported = (report.Disks ?? []).Select(disk => new BackupAgeReply(disk, report.Since ?? clock.GetUtcNow()));
+            var hasBackup = report.Succeeded || report.Since is not null;
+            var reported = (report.Disks ?? []).Select(disk =>
+                new BackupAgeReply(disk, report.Since ?? clock.GetUtcNow()) { NeverSucceeded = hasBackup ? null : true });
             // The first entry of each disk wins.
-            return Write(path, (report.Succeeded || report.Since is not null ? reported.Concat(known) : known.Concat(reported))
+            return ages = Write(path, (hasBackup ? reported.Concat(known) : known.Concat(reported))
                 .IntersectBy(disks.Except(report.Excluded ? report.Disks ?? [] : []), age => age.Disk).ToList());
         }
     }

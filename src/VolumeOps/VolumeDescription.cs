@@ -28,6 +28,7 @@ static class VolumeDescription
         Disk = disks.IdOf(volume)?.ToString(),
         Part = NameOf(disks.PartOf(volume)),
         Protected = disks.ProtectorsOf(volume) is [] ? null : true,
+        TakenUnixSeconds = volume.Slot?.TakenAt(),
         Temporary = volume.Slot.IsTemporary() ? true : null,
         Scratch = volume.Mark?.Kind == LiveKind.Spare ? true : null,
         Snapshot = !hasChildren && volume.Slot?.IsSnapshot() == true ? true : null,

@@ -24,20 +24,35 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     /// <summary>Has no timeout, so that long polls work. A request is cancelled when its client disconnects.</summary>
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = Timeout.InfiniteTimeSpan };
 
+    /// <summary>For anonymous callers. It presents no key, so the other host grants only what it grants to everybody.</summary>
+    readonly HttpClient plain = new(new SocketsHttpHandler
+    {
+        ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, UseCookies = false,
+    })
+    { Timeout = Timeout.InfiniteTimeSpan };
+
     /// <remarks>
-    /// Root can follow a redirect to a node on the same machine. An anonymous caller is never forwarded, because the other host would treat
-    /// it as authenticated.
+    /// Root can follow a redirect to a node on the same machine. An anonymous caller is never forwarded with this host's key, because the
+    /// other host would treat it as authenticated.
     /// </remarks>
     public bool ShouldForward(string url, Caller caller, bool followsRedirects = true)
     {
-        bool CanConnectDirectly() => followsRedirects && !caller.HasToken && caller.Role >= Role.Admin && NodeAddress.IsForOwnHostOnly(url);
-        return !caller.IsAnonymous && Uri.TryCreate(url, UriKind.Absolute, out var there) && !CanConnectDirectly()
-            && members.SpeaksTls(there.IdnHost, there.Port);
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var there))
+        {
+            return false;
+        }
+        if (caller.IsAnonymous)
+        {
+            return !followsRedirects && members.IsOpenToAll(there.IdnHost, there.Port);
+        }
+        var canConnectDirectly = followsRedirects && !caller.HasToken && caller.Role >= Role.Admin && NodeAddress.IsForOwnHostOnly(url);
+        return !canConnectDirectly && members.SpeaksTls(there.IdnHost, there.Port);
     }
 
-    public async Task WaitForKeyAsync(string url, Caller caller)
+    public async Task WaitForKeyAsync(string url, Caller caller, bool followsRedirects = true)
     {
-        if (caller.IsAnonymous || NodeAddress.IsForOwnHostOnly(url) || !Uri.TryCreate(url, UriKind.Absolute, out var there))
+        var canRedirect = followsRedirects && (caller.IsAnonymous || NodeAddress.IsForOwnHostOnly(url));
+        if (canRedirect || !Uri.TryCreate(url, UriKind.Absolute, out var there))
         {
             return;
         }
@@ -65,7 +80,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         {
             using var response = await SendAsync(context, next, caller, body);
             if (response.StatusCode == HttpStatusCode.TemporaryRedirect && response.Headers.Location is { } location && hosts < MaxHops
-                && body is not null)
+                && body is not null && MayFollow(new Uri(next, location), caller))
             {
                 next = new Uri(next, location);
                 continue;
@@ -75,7 +90,14 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         }
     }
 
-    public void Dispose() => http.Dispose();
+    public void Dispose()
+    {
+        http.Dispose();
+        plain.Dispose();
+    }
+
+    /// <remarks>A node on this machine that is not open to all would take a plain connection for one of this node's own user.</remarks>
+    bool MayFollow(Uri next, Caller caller) => !caller.IsAnonymous || members.IsOpenToAll(next.IdnHost, next.Port);
 
     static async Task<byte[]> ReadAsync(Stream kept, CancellationToken gone)
     {
@@ -91,7 +113,8 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
             body is { Length: > 0 } ? new ByteArrayContent(body) : body is null ? new StreamContent(context.Request.Body) : null);
         try
         {
-            return await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted);
+            var client = caller.IsAnonymous ? plain : http;
+            return await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted);
         }
         catch (Exception failed) when (failed is HttpRequestException or SocketException || failed is OperationCanceledException && !context.RequestAborted.IsCancellationRequested)
         {

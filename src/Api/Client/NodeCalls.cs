@@ -214,7 +214,10 @@ sealed class NodeCalls : IDisposable
             if (await response.Content.ReadFromJsonAsync<ErrorReply>(WireJson.Options) is { } error
                 && Enum.TryParse<RefusalCode>(error.Code, ignoreCase: true, out var code))
             {
-                return new Refusal(code, error.Error) { Reason = error.Reason, Host = error.Host };
+                return new Refusal(code, error.Error)
+                {
+                    Reason = error.Reason, Host = error.Host, IsUnknownRoute = response.StatusCode == HttpStatusCode.MethodNotAllowed,
+                };
             }
         }
         catch (JsonException)

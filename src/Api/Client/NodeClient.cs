@@ -294,6 +294,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<TaskReply> FinishBackupAsync(string task) => SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/finish");
 
+    public Task<IReadOnlyList<BackupAgeReply>> BackupAgesAsync() => SendAsync<IReadOnlyList<BackupAgeReply>>(HttpMethod.Get, "v1/backups");
+
     public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
 
     public Task<BackupLocation[]> BackupLocationsAsync() => SendAsync<BackupLocation[]>(HttpMethod.Get, "v1/backup-locations");

@@ -14,9 +14,25 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
     {
         var client = clients.At(url);
         var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
-        await Task.WhenAll(status, guests);
-        return new HostReport(await status, await guests, (await status).Role == HostReport.Leading ? await client.TasksAsync() : null);
+        var (guestTasks, diskTasks) = (IfKnownAsync(client.GuestTasksAsync()), IfKnownAsync(client.DiskTasksAsync()));
+        var backups = IfKnownAsync(client.BackupAgesAsync());
+        await Task.WhenAll(status, guests, guestTasks, diskTasks, backups);
+        var spmTasks = (await status).Role == HostReport.Leading ? await client.TasksAsync() : [];
+        return new HostReport(await status, await guests, [.. spmTasks, .. await guestTasks, .. await diskTasks], await backups);
     }
 
     public ValueTask DisposeAsync() => clients.DisposeAsync();
+
+    /// <returns>An empty list from a host whose release lacks the route.</returns>
+    static async Task<IReadOnlyList<T>> IfKnownAsync<T>(Task<IReadOnlyList<T>> asked)
+    {
+        try
+        {
+            return await asked;
+        }
+        catch (Refusal older) when (older.IsUnknownRoute)
+        {
+            return [];
+        }
+    }
 }

@@ -24,6 +24,7 @@ static class ApiErrors
         try
         {
             await next(context);
+            await ExplainRoutingAsync(context);
         }
         catch (Exception failed)
         {
@@ -36,6 +37,20 @@ static class ApiErrors
             await ReplyAsync(context, refusal, failed is BadHttpRequestException bad ? bad.StatusCode : Status(refusal));
         }
         DiagnosticLog.Api.Debug($"status {response.StatusCode} after {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0.0} ms");
+    }
+
+    /// <summary>The framework sets these statuses without a body. A response that was relayed from another node has a length.</summary>
+    static Task ExplainRoutingAsync(HttpContext context)
+    {
+        var (request, response) = (context.Request, context.Response);
+        var problem = response.StatusCode switch
+        {
+            _ when response.HasStarted || response.ContentLength is not null => null,
+            StatusCodes.Status405MethodNotAllowed => $"{request.Path} does not accept {request.Method}. Use {response.Headers.Allow}.",
+            StatusCodes.Status415UnsupportedMediaType => "the body must be JSON. Send it with the header 'Content-Type: application/json'.",
+            _ => null,
+        };
+        return problem is null ? Task.CompletedTask : ReplyAsync(context, Refusal.Invalid(problem), response.StatusCode);
     }
 
     static Refusal RefusalOf(HttpContext context, Exception failed) => failed switch

@@ -227,12 +227,26 @@ static class ApiServer
     {
         if (http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null && Access.CallerOf(http.HttpContext) is { } caller)
         {
-            await forwarder.WaitForKeyAsync(url, caller);
+            await forwarder.WaitForKeyAsync(url, caller, FollowsRedirects(http));
         }
-        return ForwarderOf(url, http) is { } passing
-            ? passing
-            : Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
+        if (ForwarderOf(url, http) is { } passing)
+        {
+            return passing;
+        }
+        if (IsFromBrowser(http))
+        {
+            throw Refusal.Unavailable($"another host serves this request, and does not accept it from here. Use its web UI: {url}");
+        }
+        return Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
     }
+
+    /// <summary>A browser must not be redirected: the other host would refuse its request as coming from another site.</summary>
+    static bool IsFromBrowser(HttpRequest http) =>
+        http.HttpContext.Connection.ClientCertificate is null
+        && (http.Headers.Origin.Count > 0 || http.Headers["Sec-Fetch-Site"].Count > 0);
+
+    /// <remarks>HTTP/1.0 has no status 307.</remarks>
+    static bool FollowsRedirects(HttpRequest http) => !IsFromBrowser(http) && !HttpProtocol.IsHttp10(http.Protocol);
 
     /// <summary>Keeps an HTTPS client on HTTPS in a redirect. Hosts choose TLS themselves, regardless of the scheme.</summary>
     static string RedirectUrl(string url, HttpRequest http) =>
@@ -245,8 +259,7 @@ static class ApiServer
     static Forwarded? ForwarderOf(string url, HttpRequest http) =>
         http.HttpContext.Features.Get<IForwarder>() is { } forwarder && http.HttpContext.Connection.ClientCertificate is null
         && Access.CallerOf(http.HttpContext) is { } caller
-        // HTTP/1.0 has no status 307.
-        && forwarder.ShouldForward(url, caller, followsRedirects: !HttpProtocol.IsHttp10(http.Protocol))
+        && forwarder.ShouldForward(url, caller, FollowsRedirects(http))
             ? new Forwarded(forwarder, url, caller) : null;
 
     sealed class Forwarded(IForwarder forwarder, string url, Caller caller) : IResult

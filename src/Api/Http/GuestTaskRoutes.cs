@@ -24,6 +24,7 @@ static class GuestTaskRoutes
         app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, "task finish {task}", (string task) => Tasks().Finish(task));
         app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, "prepare the migration of '{volume}'",
             (string volume) => Tasks().PrepareMigrationAsync(volume));
+        app.MapGet("/v1/backups", Role.Viewer, () => node.Backups?.Ages ?? []);
         app.MapPost("/v1/backups", Role.Operator, "report the backup of {disks}", async (BackupReport report) =>
             node.Backups?.Record(report, await node.AskAsync(new ListVolumesRequest())) ?? []);
         app.MapGet("/v1/backup-locations", Role.Operator, () => node.Backups?.Locations ?? []);

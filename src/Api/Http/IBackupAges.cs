@@ -3,6 +3,8 @@ namespace OvirtSpm.Api.Http;
 /// <summary>When this host last backed up each disk, and where its backups go.</summary>
 interface IBackupAges
 {
+    IReadOnlyList<BackupAgeReply> Ages { get; }
+
     /// <param name="volumes">All volumes of the domain; other disks are forgotten.</param>
     IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes);
 

@@ -13,7 +13,7 @@ interface IForwarder
     /// <summary>
     /// Waits briefly for the key of a host that has just joined. A host publishes its key about a second after its address.
     /// </summary>
-    Task WaitForKeyAsync(string url, Caller caller);
+    Task WaitForKeyAsync(string url, Caller caller, bool followsRedirects = true);
 
     /// <param name="caller">The user, as authenticated by this node.</param>
     Task ForwardAsync(HttpContext context, string url, Caller caller);

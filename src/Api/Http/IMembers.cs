@@ -22,6 +22,9 @@ interface IMembers
     /// <summary>True if the host at this address is known to use TLS. Plain HTTP must then not be used with it.</summary>
     bool SpeaksTls(string host, int port);
 
+    /// <summary>True if the host at this address gives every client full access over plain HTTP (--insecure-listen).</summary>
+    bool IsOpenToAll(string host, int port) => false;
+
     /// <summary>R38: a view that also recognizes a server whose host id has expired. Use it only to query that host's status.</summary>
     IMembers WithExpired => this;
 

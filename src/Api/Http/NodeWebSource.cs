@@ -4,7 +4,7 @@ namespace OvirtSpm.Api.Http;
 
 /// <summary>Supplies a node's data to its web UI.</summary>
 /// <param name="others">Null if other hosts are not queried.</param>
-sealed class NodeWebSource(INodeService node, IOtherHosts? others) : IWebSource
+sealed class NodeWebSource(INodeService node, IOtherHosts? others, IDiskService? disks = null) : IWebSource
 {
     const int LastEvents = 15;
 
@@ -17,7 +17,9 @@ sealed class NodeWebSource(INodeService node, IOtherHosts? others) : IWebSource
     public HostReport Own()
     {
         var status = node.Status();
-        return new HostReport(status, node.Guests(), status.Role == HostReport.Leading ? node.Tasks.List() : null);
+        var spmTasks = status.Role == HostReport.Leading ? node.Tasks.List() : [];
+        return new HostReport(
+            status, node.Guests(), [.. spmTasks, .. node.GuestTasks?.List() ?? [], .. disks?.Tasks ?? []], node.Backups?.Ages ?? []);
     }
 
     public async Task<HostReport?> AskAsync(HostReply host)

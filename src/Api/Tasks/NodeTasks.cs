@@ -12,7 +12,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
 {
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
-    readonly TaskBoard board = new() { OnEnded = onEnded };
+    readonly TaskBoard board = new(clock: clock) { OnEnded = onEnded };
 
     public TaskReply Begin(ITaskRequest request)
     {

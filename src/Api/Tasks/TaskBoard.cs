@@ -2,10 +2,11 @@ namespace OvirtSpm.Api.Tasks;
 
 /// <summary>Tracks this node's running tasks and the outcomes of the most recent ones.</summary>
 /// <remarks>The state is kept only in memory. The next SPM finds what took effect in the journal, under the same id (R24).</remarks>
-sealed class TaskBoard(int kept = TaskBoard.Kept)
+sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
 {
     const int Kept = 256;
 
+    readonly TimeProvider clock = clock ?? TimeProvider.System;
     readonly Lock gate = new();
     readonly Dictionary<string, Entry> entries = [];
     readonly Queue<Entry> ended = [];
@@ -24,7 +25,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
             {
                 return other.Status.Reply();
             }
-            entries[id] = entry = new Entry(this, new TaskStatus(id, kind, volume, why));
+            entries[id] = entry = new Entry(this, new TaskStatus(id, kind, volume, why) { Started = clock.GetUtcNow() });
         }
         _ = RunAsync(entry, act);
         return Read(entry).Reply();
@@ -98,7 +99,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept)
         }
         lock (gate)
         {
-            entry.Status = end(entry.Status);
+            entry.Status = end(entry.Status) with { Ended = clock.GetUtcNow() };
             ended.Enqueue(entry);
             while (ended.Count > kept)
             {

@@ -14,6 +14,10 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public DeleteVolumeReply? Deleted { get; private init; }
 
+    public DateTimeOffset? Started { get; init; }
+
+    public DateTimeOffset? Ended { get; init; }
+
     public bool HasEnded => State is "done" or "failed" or "cancelled";
 
     /// <summary>Updates the progress. It never decreases, even if a task copies twice or reports arrive out of order.</summary>
@@ -35,5 +39,5 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public TaskReply Reply() => new(
         Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && WhyNotCancelled is null, Error?.Message, Error?.Code.ToString(),
-        Result, Deleted, Reason: Error?.Reason);
+        Result, Deleted, Reason: Error?.Reason) { Started = Started, Ended = Ended };
 }

@@ -1,8 +1,9 @@
 namespace OvirtSpm.Api.Web;
 
 /// <summary>The state that must be queried from each host, because it is not on the storage.</summary>
-/// <param name="Tasks">Null unless the host is the SPM.</param>
-sealed record HostReport(StatusReply Status, IReadOnlyList<GuestReply> Guests, IReadOnlyList<TaskReply>? Tasks)
+/// <param name="Tasks">All tasks that the host runs or has run: as the SPM, for its guests, and with several steps.</param>
+sealed record HostReport(
+    StatusReply Status, IReadOnlyList<GuestReply> Guests, IReadOnlyList<TaskReply> Tasks, IReadOnlyList<BackupAgeReply> Backups)
 {
     /// <summary>The role in which a node reports the pool's space and tasks.</summary>
     public const string Leading = "leading";

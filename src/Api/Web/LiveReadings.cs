@@ -37,6 +37,7 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
     readonly ConcurrentDictionary<int, HostAnswer> answers = [];
     readonly ConcurrentDictionary<string, string> troubles = [];
     IReadOnlyList<HostReply>? hosts;
+    VolumeNames names = VolumeNames.None;
     TaskCompletionSource drawn = new();
     CancellationTokenSource? reading;
     long volumesNext;
@@ -169,7 +170,7 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
             var own = pool.Own();
             self = own.Status.HostId;
             answers[self] = new HostAnswer(own, null);
-            PoolPicture.Draw(Rows, own.Status, hosts, answers, troubles);
+            PoolPicture.Draw(Rows, own.Status, hosts, answers, troubles, names);
             Rows.Put("history", Space.Samples);
         }
         drawn.TrySetResult();
@@ -210,8 +211,9 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            var disks = DiskSummary.Of(await OfLunAsync("the volumes", pool.VolumesAsync()));
-            Rows.Put("volumes", disks.Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
+            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync());
+            names = new VolumeNames(volumes);
+            Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }
         finally
         {

@@ -1,11 +1,17 @@
+using OvirtSpm.Coordination.Hosts;
+
 namespace OvirtSpm.Api.Web;
 
 /// <summary>Combines the hosts' reports into the rows of the web UI.</summary>
 static class PoolPicture
 {
+    const int ShownFinishedTasks = 20;
+
     /// <param name="own">The status of the node that serves the web UI.</param>
     /// <param name="troubles">What could not be read, and why.</param>
-    public static void Draw(LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers, IReadOnlyDictionary<string, string> troubles)
+    public static void Draw(
+        LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers,
+        IReadOnlyDictionary<string, string> troubles, VolumeNames names)
     {
         var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
             .OrderBy(report => report.Status.HostId).ToList();
@@ -15,20 +21,34 @@ static class PoolPicture
             own.FailoverBoundSeconds,
             own.Kind));
         rows.Put("warnings", WarningsOf(reports, troubles));
-        rows.Put("hosts", hosts.Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
+        rows.Put("hosts", hosts.Where(OfflineHostIds.IsListed)
+            .Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
         rows.Put("guests",
             reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
             guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError,
             [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
+        rows.Put("tasks", Tasks(reports, names));
+        rows.Put("backups", Backups(reports));
         if (leader is not null)
         {
             rows.Put("space", leader.Status.Space is { } space ? [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })] : []);
-            rows.Put("tasks", (leader.Tasks ?? []).Select(task => (task.Task, (object)new TaskRow(
-                task.Kind, task.Volume, task.State, Math.Round(task.Progress, 3), task.CanCancel, task.Error))));
         }
     }
+
+    static List<TaskRow> Tasks(List<HostReport> reports, VolumeNames names)
+    {
+        var tasks = TaskList.InOrder(reports.SelectMany(report => report.Tasks)).DistinctBy(task => task.Task).ToList();
+        return [.. tasks.Take(tasks.Count(task => !task.HasEnded) + ShownFinishedTasks).Select(task => new TaskRow(
+            task.Task, task.Kind, TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel, task.Error,
+            task.Guest?.Waits ?? task.Details?.Waits, task.Started, task.Ended))];
+    }
+
+    /// <summary>The newest backup of each disk, whichever host made it.</summary>
+    static IEnumerable<(string, object)> Backups(List<HostReport> reports) => reports.SelectMany(report => report.Backups)
+        .OrderBy(age => age.NeverSucceeded == true).ThenByDescending(age => age.Since).DistinctBy(age => age.Disk)
+        .Select(age => (BackupRow.KeyOf(age.Disk), (object)new BackupRow(age.Since, age.NeverSucceeded)));
 
     /// <summary>Lists each distinct warning once, with the hosts that report it.</summary>
     static List<WarningRow> WarningsOf(List<HostReport> reports, IReadOnlyDictionary<string, string> troubles) =>
@@ -80,4 +100,11 @@ sealed record GuestDiskRow(string Volume, string State, string? Why);
 /// <param name="Held">Writes that wait for space.</param>
 sealed record DiskRow(long Allocated, long? Written, long? Held);
 
-sealed record TaskRow(string Kind, string Volume, string State, double Progress, bool CanCancel, string? Error);
+sealed record TaskRow(
+    string Id, string Kind, string Subject, string State, double Progress, bool CanCancel, string? Error, string? Waits,
+    DateTimeOffset? Started, DateTimeOffset? Ended);
+
+sealed record BackupRow(DateTimeOffset Since, bool? NeverSucceeded)
+{
+    public static string KeyOf(BackedUpDisk disk) => $"{disk.Image}/{disk.Alias}";
+}

@@ -13,6 +13,10 @@ static class OfflineHostIds
 
     public static string Name(int hostId) => $"{NamePrefix}{hostId}";
 
+    /// <summary>An offline command is no host of the pool, so users see its host id only while it has the SPM lease.</summary>
+    public static bool IsListed(HostReply host) =>
+        host.Role == "spm" || host.HostId is < First or > Last || !host.Name.StartsWith(Name(host.HostId), StringComparison.Ordinal);
+
     /// <param name="leaseName">
     /// The name in the host id's sector, or null if it was not read. The id alone then decides, because nodes never use these ids.
     /// </param>

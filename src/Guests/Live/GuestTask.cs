@@ -3,9 +3,10 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>
 /// One operation on a running guest. Its flow updates it; any thread may read it, or request that it be cancelled or finished.
 /// </summary>
-sealed class GuestTask(TaskNote note, TaskNotes notes)
+sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 {
     readonly TaskCompletionSource<TaskReply> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    readonly DateTimeOffset started = clock.GetUtcNow();
     volatile bool isCancelled, isFinished;
 
     public TaskNote Note { get; private set; } = note;
@@ -78,11 +79,11 @@ sealed class GuestTask(TaskNote note, TaskNotes notes)
 
     public TaskReply Reply() => Ended.IsCompleted ? Ended.Result
         : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true,
-            Guest: Status);
+            Guest: Status) { Started = started };
 
     public void End(VolumeReply? result, Refusal? why)
     {
-        var last = Reply() with { CanCancel = false, Guest = Status with { Waits = null, Exports = null } };
+        var last = Reply() with { CanCancel = false, Ended = clock.GetUtcNow(), Guest = Status with { Waits = null, Exports = null } };
         // Pass on only the defect reason. Clients retry on other reasons, which is safe only before a task has started.
         var reason = why?.Reason is Defects.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }

@@ -128,7 +128,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     /// </param>
     public void Resume(TaskNote note, long endsBefore)
     {
-        var task = new GuestTask(note, host.Notes);
+        var task = new GuestTask(note, host.Notes, host.Clock);
         lock (tasks)
         {
             if (tasks.TryGetValue(note.Task, out var known) && (!known.Ended.IsCompleted || endsBefore != Ends))
@@ -168,7 +168,8 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             RefuseBusy(guest.Name);
             var disks = await check.DisksAsync(asked, guest, named, all);
             var subjects = asked is GuestWork.Merge ? named : disks.Select(disk => disk.Top);
-            var task = new GuestTask(new TaskNote(id, asked.Kind, guest.Name, guest.Asked.Qmp, [.. subjects.Select(volume => volume.Uuid)]), host.Notes)
+            var note = new TaskNote(id, asked.Kind, guest.Name, guest.Asked.Qmp, [.. subjects.Select(volume => volume.Uuid)]);
+            var task = new GuestTask(note, host.Notes, host.Clock)
             {
                 Images = asked is GuestWork.Backup or GuestWork.Migrate ? [] : [.. disks.Select(disk => disk.Top.Slot!.Image)],
             };

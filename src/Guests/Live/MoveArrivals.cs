@@ -22,7 +22,10 @@ sealed class MoveArrivals(LiveHost host)
     /// <summary>Returns the task for an arrival, creating it if necessary, as for a mark found after a restart.</summary>
     public GuestTask Adopt(string id, Guid volume) =>
         open.GetOrAdd(
-            id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes) { PolledAt = host.Clock.GetTimestamp() });
+            id, _ => new GuestTask(new TaskNote(id, "move", "", "", [volume]), host.Notes, host.Clock)
+            {
+                PolledAt = host.Clock.GetTimestamp(),
+            });
 
     public async Task<PeerReply> ReceiveAsync(PeerStep.Receive asked)
     {

@@ -18,7 +18,7 @@ static class NodeWarnings
         var (watchdog, starved) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
         if (watchdog.IsUnsafe)
         {
-            Add(Note, "no watchdog: a write already queued when this host loses its lease may land late");
+            Add(Care, "no watchdog: a write already queued when this host loses its lease may land late");
         }
         else if (node.Pool is not null && !watchdog.IsArmed)
         {

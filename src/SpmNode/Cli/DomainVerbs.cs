@@ -50,7 +50,7 @@ static class DomainVerbs
                 return;
             }
             Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "already belongs to the domain")}: "
-                + $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}");
+                + $"{SizeText.Format(reply.FreeBytes)} free");
             Console.WriteLine("Connect this LUN to every host of the pool, and hide it from lvm2 there with 'spm host setup'.");
         });
         return command.In(DomainScope.Home);
@@ -150,8 +150,9 @@ static class DomainVerbs
             ["domain", reply.Domain],
             .. reply.Description is { } text ? (string[][])[["description", text]] : [],
             isFile ? ["directory", reply.Lun] : ["LUN", $"{reply.Lun}, {SizeText.Format(reply.LunBytes)}, sectors of {reply.SectorSize} bytes"],
-            ["space", $"{SizeText.Format(reply.FreeBytes)} free of {SizeText.Format(reply.TotalBytes)}{(isFile ? "" : $", extents of {SizeText.Format(reply.ExtentSizeBytes)}")}"],
-            .. SpaceVerb.Rows(reply.Space).Skip(1),
+            .. isFile ? [] : (string[][])[["layout", $"extents of {SizeText.Format(reply.ExtentSizeBytes)}; "
+                + $"leases and metadata take {SizeText.Format(reply.TotalBytes - reply.Space.SizeBytes)}"]],
+            .. SpaceVerb.Rows(reply.Space),
             ["timeouts", $"T = {reply.IoTimeoutSeconds} s, W = {reply.WatchdogTimeoutSeconds} s"],
             ["failover", $"at most {reply.FailoverBoundSeconds:0.#} s after an SPM crash"
                 + (reply.Space.Takeover is null ? "" : "; extends resume earlier")],

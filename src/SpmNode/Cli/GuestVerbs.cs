@@ -44,7 +44,7 @@ static class GuestVerbs
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
-            Print(parsed, [await node.WatchGuestAsync(new WatchGuestRequest(
+            await PrintAsync(parsed, node, [await node.WatchGuestAsync(new WatchGuestRequest(
                 parsed.GetValue(qmp)!, parsed.GetValue(name), parsed.GetValue(behavior), parsed.GetValue(killAfter), parsed.GetValue(agent)))]);
         });
         return command.In(DomainScope.NamedForGuest);
@@ -62,7 +62,7 @@ static class GuestVerbs
                 await DefinitionVerbs.ListAsync(node, parsed.GetValue(json));
                 return;
             }
-            Print(parsed, await node.GuestsAsync());
+            await PrintAsync(parsed, node, await node.GuestsAsync());
         });
         return command.In(DomainScope.All);
     }
@@ -75,34 +75,39 @@ static class GuestVerbs
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
-            Print(parsed, await node.ForgetGuestAsync(parsed.GetValue(name)!));
+            await PrintAsync(parsed, node, await node.ForgetGuestAsync(parsed.GetValue(name)!));
         });
         return command.In(parsed => new DomainScope.OfGuest(parsed.GetValue(name)!));
     }
 
-    static void Print(ParseResult parsed, IReadOnlyList<GuestReply> guests)
+    static async Task PrintAsync(ParseResult parsed, NodeClient node, IReadOnlyList<GuestReply> guests)
     {
         if (parsed.GetValue(json))
         {
             Output.WriteJson(guests);
             return;
         }
-        var id = VolumeIds.Shorten(guests.SelectMany(guest => guest.Disks).Select(disk => disk.Volume), VolumeIds.AmongSome);
-        Output.WriteTable(["GUEST", "STATE", "VOLUME", "DISK", "ALLOCATED", "WRITTEN", "EXTENDS", "LAST EXTEND"], guests.SelectMany(guest =>
+        var volumes = guests.SelectMany(guest => guest.Disks).Select(disk => disk.Volume).ToList();
+        var names = volumes is [] ? VolumeNames.None : await NameLookup.ReadAsync(node);
+        var id = VolumeIds.Shorten(volumes, VolumeIds.AmongSome);
+        string NameOf(GuestDiskReply disk) => names.Find(disk.Volume) ?? id(disk.Volume);
+        Output.WriteTable(["GUEST", "STATE", "DISK", "ALLOCATED", "WRITTEN", "EXTENDS", "LAST EXTEND", "NOTE"], guests.SelectMany(guest =>
             guest.Disks.Count == 0
                 ? [[guest.Name, guest.State, "", "", "", "", "", ""]]
                 : guest.Disks.Select(disk => new[]
                 {
-                    guest.Name, guest.State, id(disk.Volume), disk.State, SizeText.Format(disk.AllocatedBytes),
+                    guest.Name, guest.State, NameOf(disk), SizeText.Format(disk.AllocatedBytes),
                     disk.HighestWrittenBytes is { } high ? SizeText.Format(high) : "", $"{disk.Extends}",
                     disk.LastLatencyMilliseconds is { } last ? $"{last:0.0} ms" : "",
+                    disk.State is "new" or "quiet" ? "" : disk.State,
                 })));
         // Reasons are too long for a column, so print them below the table.
-        foreach (var (what, why) in guests.SelectMany(guest => guest.Disks.Select(disk => ($"{guest.Name}, {id(disk.Volume)}", disk.Why)).Prepend((guest.Name, guest.Why))))
+        foreach (var (what, why) in guests.SelectMany(guest =>
+            guest.Disks.Select(disk => ($"{guest.Name}, {NameOf(disk)}", disk.Why)).Prepend((guest.Name, guest.Why))))
         {
             if (!string.IsNullOrWhiteSpace(why))
             {
-                Console.Out.WriteLine($"{what}: {why}");
+                Console.Out.WriteLine(PlainText.Line($"{what}: {why}"));
             }
         }
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
@@ -34,7 +35,7 @@ static class HostCommands
             }
             Output.WriteTable(
                 ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL"],
-                hosts.Select(h => new[]
+                hosts.Where(OfflineHostIds.IsListed).Select(h => new[]
                 {
                     $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", unreachable" : ""),
                     $"{h.Generation}", $"{h.SinceSeconds:0.0} s", PreferenceText(h.Preference, h.Maintenance),

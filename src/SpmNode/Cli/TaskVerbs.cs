@@ -14,7 +14,7 @@ static class TaskVerbs
 
     public static Command Create() => new("task", "Long-running tasks: copies, merges, imports, moves, backups")
     {
-        Verb("list", "List running and recently finished tasks.", [], async (node, parsed, _) => Print(parsed, await ListAsync(node))),
+        Verb("list", "List running and recently finished tasks.", [], (node, parsed, _) => PrintListAsync(node, parsed)),
         Verb("show", "Show one task.", [task], async (node, parsed, _) =>
             Print(parsed, await node.TaskAsync(parsed.GetValue(task)!))),
         Verb("wait", "Wait for a task to finish. Exit code 1 if it failed or was cancelled.", [task], WaitAsync),
@@ -67,17 +67,29 @@ static class TaskVerbs
         return command.In(parsed => arguments is [] ? DomainScope.All : new DomainScope.OfTask(parsed.GetValue(task)!));
     }
 
-    static int Print(ParseResult parsed, IReadOnlyList<TaskReply> tasks)
+    static async Task<int> PrintListAsync(NodeClient node, ParseResult parsed)
     {
+        var tasks = await ListAsync(node);
         if (parsed.GetValue(json))
         {
             Output.WriteJson(tasks);
             return 0;
         }
-        Output.WriteTable(["TASK", "KIND", "VOLUME", "STATE",
-            "PROGRESS"], tasks.Select(one => new[] { one.Task, one.Kind, one.Volume, one.State, $"{one.Progress:P0}" }));
+        var names = tasks is [] ? VolumeNames.None : await NameLookup.ReadAsync(node);
+        Output.WriteTable(["TASK", "KIND", "DISK", "STATE", "STARTED (UTC)", "TOOK"], TaskList.InOrder(tasks).Select(one => new[]
+        {
+            one.Task, one.Kind, TaskList.SubjectOf(one, names), one.State == "running" ? $"running, {one.Progress:P0}" : one.State,
+            $"{one.Started?.UtcDateTime:yyyy-MM-dd HH:mm:ss}", DurationOf(one),
+        }));
         return 0;
     }
+
+    static string DurationOf(TaskReply one) => (one.Ended - one.Started) switch
+    {
+        null => "",
+        { TotalSeconds: < 100 } time => $"{time.TotalSeconds:0.0} s",
+        { } time => $"{time.TotalMinutes:0} min",
+    };
 
     static int Print(ParseResult parsed, TaskReply one)
     {

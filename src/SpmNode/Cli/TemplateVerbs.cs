@@ -81,8 +81,8 @@ static class TemplateVerbs
         };
         var devices = new Option<bool>("--allow-devices") { Description = "for a tree: allow device nodes" };
         var size = new Option<string>("--size") { Description = "for an image that is imported: a virtual size larger than its own" };
-        var command = new Command("add", "Add a template. A download, a compressed image or an OVA is imported now; "
-            + "on local storage, other sources are copied when they are first needed.")
+        var command = new Command("add", "Add a template. A file or a download is imported now. "
+            + "On local storage, a plain file and other sources are copied when they are first needed.")
             { uri, format, ImportOptions.Checksum, ImportOptions.Disk, size, alias, uuid, devices, lun, url, json };
         command.SetAction(async (parsed, stop) =>
         {
@@ -91,21 +91,25 @@ static class TemplateVerbs
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
                 parsed.GetValue(devices));
             var context = CommandContext.Create(parsed.GetValue(json), stop);
-            using var image = ImportOptions.Stage(context, parsed, typed, asked.Format, bytes);
+            var file = FileOf(typed);
+            using var image = ImportOptions.Stage(context, parsed, file ?? typed, asked.Format, bytes);
             await RefuseNameOfDiskAsync(parsed, asked);
             // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
                 && parsed.GetValue(ImportOptions.Checksum) is null;
-            if (bytes == 0 && (hasHandler || !image.IsNeeded))
+            var mayRegister = bytes == 0 && (hasHandler || !image.IsNeeded);
+            var mayImport = (file is not null || hasHandler) && asked.Format != "tree";
+            // Only local storage fetches a source later.
+            if (mayRegister && (!mayImport || await IsLocalAsync(parsed)))
             {
                 await RegisterAsync(parsed, asked, stop);
                 return;
             }
             var (place, node) = CommonOptions.Target(parsed, lun, url);
-            var created = asked.Format is "" ? throw Refusal.Invalid("specify the format of the unpacked image with --format, e.g. qcow2.")
+            var created = asked.Format is "" ? throw Refusal.Invalid("specify the format of the image with --format, e.g. qcow2.")
                 : await new TemplateImport(context, place is null ? null : StorageKinds.Find(place), node)
                     .RunAsync(image, asked, bytes, stop);
-            VolumeOutput.PrintOne(created, parsed.GetValue(json));
+            VolumeOutput.PrintResult("added template", created, parsed.GetValue(json));
             // Warn only in shared domains, which alone have cow volumes. On local storage, an alias refers to the newest template.
             if (created.Format == "cow")
             {
@@ -115,6 +119,23 @@ static class TemplateVerbs
         return command.In(DomainScope.Home);
     }
 
+    /// <returns>The path of a source on this host; null for any other source.</returns>
+    static string? FileOf(string typed)
+    {
+        if (!typed.Contains(':', StringComparison.Ordinal) || File.Exists(typed))
+        {
+            return typed;
+        }
+        return Uri.TryCreate(typed, UriKind.Absolute, out var address) && address is { IsFile: true, Host: "" } ? address.LocalPath : null;
+    }
+
+    static async Task<bool> IsLocalAsync(ParseResult parsed)
+    {
+        var (place, node) = CommonOptions.Target(parsed, lun, url);
+        await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
+        return LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
+    }
+
     static async Task RegisterAsync(ParseResult parsed, AddTemplateRequest asked, CancellationToken stop)
     {
         await using var pool = Open(CommonOptions.Target(parsed, lun, url));
@@ -122,7 +143,7 @@ static class TemplateVerbs
         {
             await SourceFile.CheckAsync(address.LocalPath, isRaw: asked.Format == "raw", stop);
         }
-        VolumeOutput.PrintOne(await pool.AskAsync(asked), parsed.GetValue(json));
+        VolumeOutput.PrintResult("added template", await pool.AskAsync(asked), parsed.GetValue(json));
     }
 
     /// <summary>Templates may share an alias: on local storage, it then refers to the newest one.</summary>

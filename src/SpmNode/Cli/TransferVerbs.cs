@@ -57,7 +57,7 @@ static class TransferVerbs
             using var image = ImportOptions.Stage(context, parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes);
             var place = domain is null ? null : StorageKinds.Find(domain, parsed.GetValue(sectorSize));
             var volume = await new ImageImport(context, place, node, parsed.GetValue(wait)).RunAsync(image, request, stop);
-            VolumeOutput.PrintOne(volume, parsed.GetValue(json));
+            VolumeOutput.PrintResult("imported", volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
         return command.In(parsed => new DomainScope.NewVolume(parsed.GetValue(uuid)));

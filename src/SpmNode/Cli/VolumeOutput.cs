@@ -56,6 +56,20 @@ static class VolumeOutput
         }
     }
 
+    /// <summary>Prints the result of an import or a restore in one line.</summary>
+    /// <param name="done">The start of the sentence, such as "imported".</param>
+    public static void PrintResult(string done, VolumeReply volume, bool asJson)
+    {
+        var name = volume.Alias is { } alias ? $"'{alias}' (volume {volume.Volume})" : $"volume {volume.Volume}";
+        var sizes = $"{SizeText.Format(volume.VirtualSizeBytes)}, using {SizeText.Format(volume.AllocatedBytes)}";
+        if (volume.Format == "tree")
+        {
+            sizes = SizeText.Format(volume.AllocatedBytes);
+        }
+        var facts = volume.From is { Fetched: false } origin ? $"it is copied from {origin.Uri} when it is first needed" : sizes;
+        Output.Print(asJson, volume, PlainText.Line($"{done} {name}: {facts}"));
+    }
+
     public static void PrintOne(VolumeReply volume, bool asJson)
     {
         if (asJson)

@@ -44,7 +44,7 @@ public sealed class NodeTaskTests
             var told = await cluster.SpmAsync("task", verb, done, "--url", other.Url);
             Assert.True(told.ExitCode == 0 && told.Output.Contains("done, 100", StringComparison.Ordinal), told.Output + told.Errors);
         }
-        Assert.Contains(done, (await cluster.SpmAsync("task", "list", "--url", other.Url)).Output, StringComparison.Ordinal);
+        Assert.Matches($@"{done} +copy .* done +\d{{4}}-.* s", (await cluster.SpmAsync("task", "list", "--url", other.Url)).Output);
         // Asked again it is not done again.
         Assert.Equal(kept, (await host.AskAsync(Copy(kept, source, done))).Volume);
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
@@ -167,6 +168,32 @@ public sealed class MemberTlsTests : IAsyncDisposable
         Assert.Equal([volume, volume], spm.Asked.OfType<RemoveGrantRequest>().Select(asked => asked.Name));
     }
 
+    [Theory]
+    [InlineData(false, false, HttpStatusCode.OK)]
+    [InlineData(true, true, HttpStatusCode.OK)]
+    [InlineData(true, false, HttpStatusCode.ServiceUnavailable)]
+    public async Task A_browser_is_never_redirected_and_an_anonymous_one_reaches_only_an_open_host(
+        bool isAnonymous, bool isOpen, HttpStatusCode expected)
+    {
+        var url = await ServeAsync(spm, hostb, isOpen ? new Known(Caller.Anonymous) : new Nobody());
+        (hosta.Addresses[new Uri(url).Port], hostb.IsOpen) = (hostb, isOpen);
+        using var response = await PostFromBrowserAsync(url, isAnonymous ? Caller.Anonymous : new Caller(Role.Admin, "root"));
+        Assert.Equal(expected, response.StatusCode);
+        Assert.Equal(expected == HttpStatusCode.OK ? 1 : 0, spm.Extends.Count());
+    }
+
+    [Fact]
+    public async Task An_anonymous_browser_does_not_reach_a_closed_host_through_an_open_one()
+    {
+        var closed = await ServeAsync(spm, hostb, new Known(new Caller(Role.Admin, "root")));
+        var keys = new ScriptedMembers(Key("c")) { IsOpen = true };
+        var open = await ServeAsync(new ScriptedNode { Leader = () => closed }, keys, new Known(Caller.Anonymous));
+        (hosta.Addresses[new Uri(closed).Port], hosta.Addresses[new Uri(open).Port]) = (hostb, keys);
+        using var response = await PostFromBrowserAsync(open, Caller.Anonymous);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
+        Assert.Empty(spm.Extends);
+    }
+
     /// The role went to another host between the question and the answer.
     [Fact]
     public async Task A_request_that_is_passed_on_reaches_the_next_SPM()
@@ -239,6 +266,15 @@ public sealed class MemberTlsTests : IAsyncDisposable
         return served.Url;
     }
 
+    async Task<HttpResponseMessage> PostFromBrowserAsync(string leader, Caller user)
+    {
+        using var forwarder = new Forwarder(hosta, spm.Status);
+        var page = await ServeAsync(new ScriptedNode { Leader = () => leader }, hosta, new Known(user), forwarder);
+        using var http = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false });
+        http.DefaultRequestHeaders.Add("Sec-Fetch-Site", "same-origin");
+        return await http.PostAsJsonAsync($"{page}/v1/volumes/v/extend", new { sizeBytes = 7 });
+    }
+
     sealed class Nobody : ICallers
     {
         public ValueTask<Caller?> FindAsync(Socket connection) => new(new Caller(Role.None, "a program on another machine"));
@@ -254,7 +290,7 @@ public sealed class MemberTlsTests : IAsyncDisposable
     {
         public bool ShouldForward(string url, Caller caller, bool followsRedirects) => true;
 
-        public Task WaitForKeyAsync(string url, Caller caller) => Task.CompletedTask;
+        public Task WaitForKeyAsync(string url, Caller caller, bool followsRedirects) => Task.CompletedTask;
 
         public Task ForwardAsync(Microsoft.AspNetCore.Http.HttpContext context, string url, Caller caller) => forwarder.ForwardAsync(context, url, caller);
     }

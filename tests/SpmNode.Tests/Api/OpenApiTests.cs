@@ -70,6 +70,29 @@ public sealed class OpenApiTests : IAsyncLifetime
         Assert.All(operations, operation => Assert.False(string.IsNullOrEmpty(operation.Summary)));
     }
 
+    [Fact]
+    public async Task Routes_that_only_the_program_calls_are_marked_as_internal()
+    {
+        var paths = JsonNode.Parse(await http.GetStringAsync("/openapi.json"))!["paths"]!;
+        Assert.All(["/v1/live-steps", "/v1/peer-steps", "/v1/handover/notice", "/v1/devices/view", "/v1/departures"],
+            path => Assert.True((bool?)paths[path]!["post"]!["x-internal"]));
+        Assert.Null(paths["/v1/disks"]!["post"]!["x-internal"]);
+    }
+
+    [Theory]
+    [InlineData("PUT", "application/json", HttpStatusCode.MethodNotAllowed, "GET, POST")]
+    [InlineData("POST", "text/plain", HttpStatusCode.UnsupportedMediaType, "Content-Type: application/json")]
+    public async Task A_wrong_method_or_content_type_gets_an_error_body(string method, string type, HttpStatusCode status, string advice)
+    {
+        using var request = new HttpRequestMessage(new HttpMethod(method), "/v1/disks");
+        request.Content = new StringContent("""{"name":"a","sizeBytes":4096}""", Encoding.UTF8, type);
+        using var response = await http.SendAsync(request);
+        Assert.Equal(status, response.StatusCode);
+        var refusal = await OvirtSpm.Api.Client.NodeCalls.RefusalOfAsync(response);
+        Assert.Contains(advice, refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(status == HttpStatusCode.MethodNotAllowed, refusal.IsUnknownRoute);
+    }
+
     /// Whoever made a client of the document must be able to read every answer.
     [Fact]
     public async Task Each_route_takes_what_the_document_shows_and_answers_as_it_says()

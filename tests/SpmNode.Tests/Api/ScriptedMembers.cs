@@ -27,6 +27,11 @@ sealed class ScriptedMembers(NodeKey own) : IMembers
 
     public bool SpeaksTls(string host, int port) => Addresses.ContainsKey(port);
 
+    /// <summary>This host has --insecure-listen.</summary>
+    public bool IsOpen { get; set; }
+
+    public bool IsOpenToAll(string host, int port) => Addresses.GetValueOrDefault(port) is { IsOpen: true };
+
     /// <summary>How many looks it takes until a host is known.</summary>
     public int Looks { get; set; }
 

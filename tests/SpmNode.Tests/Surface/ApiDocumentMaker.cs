@@ -115,7 +115,12 @@ static partial class ApiDocumentMaker
         var role = context.Description.ActionDescriptor.EndpointMetadata.OfType<RequiredRole>().SingleOrDefault()?.Least
             ?? throw new InvalidOperationException($"'{method} {path}' declares no role.");
         operation.OperationId = NameOf(method, path);
-        operation.Tags = new HashSet<OpenApiTagReference> { new(GroupOf(path), context.Document) };
+        var isInternal = Internal().IsMatch(meaning);
+        operation.Tags = new HashSet<OpenApiTagReference> { new(isInternal ? "internal" : GroupOf(path), context.Document) };
+        if (isInternal)
+        {
+            operation.AddExtension("x-internal", new JsonNodeExtension(true));
+        }
         operation.Summary = Clause().Match(meaning).Value;
         operation.Description = $"{meaning}.\n\nAnswered by: {row["answered by"]}. Least role: {role.ToString().ToLowerInvariant()}.";
         operation.Security = role == Role.None ? [] : [new() { [new OpenApiSecuritySchemeReference(Token, context.Document)] = [role.ToString().ToLowerInvariant()] }];
@@ -198,6 +203,10 @@ static partial class ApiDocumentMaker
 
     [GeneratedRegex(@"^(?:list of )?`(\w+)`$")]
     private static partial Regex TypeName();
+
+    /// <summary>How the page introduces a route that only the program itself calls.</summary>
+    [GeneratedRegex("^(For nodes|Between hosts|For the SPM of another pool|For `spm`)")]
+    private static partial Regex Internal();
 
     [GeneratedRegex(@"\[([^\]]+)\]\([^)]*\)")]
     private static partial Regex Link();

@@ -67,7 +67,7 @@ sealed class PagePool : IOtherHosts
         Interlocked.Increment(ref othersAsked);
         var host = Hosts.Single(host => url == $"http://192.0.2.{host.Id}:7400");
         return host.State == "live" && host.Reached
-            ? Task.FromResult(new HostReport(StatusOf(host), host.Guests, host.Id == Leader ? Tasks.List() : null))
+            ? Task.FromResult(new HostReport(StatusOf(host), host.Guests, host.Tasks, host.Backups))
             : throw Refusal.Unavailable($"no answer from {url}: Connection refused. Is the node running there?");
     }
 
@@ -135,4 +135,8 @@ sealed record PageHost(int Id, string Name)
     public List<WarningReply> Warnings { get; } = [];
 
     public List<GuestReply> Guests { get; } = [];
+
+    public List<TaskReply> Tasks { get; } = [];
+
+    public List<BackupAgeReply> Backups { get; } = [];
 }

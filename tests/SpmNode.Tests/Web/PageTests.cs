@@ -27,7 +27,9 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#warnings li").First).ToContainTextAsync("Urgentmpatha: 4 of 4 paths failed (sdb, sdc)hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteno watchdog");
         await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync("web-1storage errorhostca write failed");
-        await Expect(page.Locator("#stopped tbody tr")).ToHaveTextAsync("legacystoppeda");
+        await Expect(page.Locator("#guest-list tbody tr").Nth(1)).ToHaveTextAsync("buildrunninghostbbuild");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Show all 7 guests" }).ClickAsync();
+        await Expect(page.Locator("#guest-list tbody tr").Last).ToHaveTextAsync("legacystoppedlast on a");
     }
 
     [Fact]
@@ -66,7 +68,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#hosts td.wide").First).ToHaveTextAsync("1.4.0+ccccccc");
         Assert.Equal(1000, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
         await Expect(page.Locator("#volumes tr", new() { HasText = "protected" }).Locator("button"))
-            .ToHaveTextAsync(["Snapshot", "Resize"]);
+            .ToHaveTextAsync(["Snapshot", "Resize", "More"]);
     }
 
     [Fact]
@@ -169,7 +171,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var page = await chromium.OpenAsync(served.Url);
         await page.GetByRole(AriaRole.Searchbox).FillAsync("monday");
         await Expect(page.Locator("#volumes tbody tr"))
-            .ToHaveTextAsync(["mailmailin useon hostb40 GiB4.25 GiB", "tuesdaysnapshot40 GiB1 GiB", "mondaysnapshot40 GiB1 GiB"]);
+            .ToHaveTextAsync(["mailmailin useon hostb–40 GiB4.25 GiB", "tuesdaysnapshot40 GiB1 GiB", "mondaysnapshot40 GiB1 GiB"]);
         await Expect(page.Locator("#new-disk")).ToBeHiddenAsync();
         await Expect(page.Locator("#latency-note")).ToHaveTextAsync("18 extends: median 12 ms, longest 41 ms");
         pool.Space = pool.Space with { FreeBytes = 15L << 30 };
@@ -212,6 +214,45 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var served = await ServeAsync(Role.Operator);
         await SubmitAsync(await chromium.OpenAsync(served.Url), "Snapshot db", "now", tasks.Error);
         Assert.Equal([pool.Volumes[0].Volume], Assert.IsType<GuestWork.Snapshot>(Assert.Single(tasks.Begun)).Disks);
+    }
+
+    [Fact]
+    public async Task A_dead_host_is_in_the_headline_with_the_way_on()
+    {
+        pool.Hosts.Add(new(4, "spare") { State = "dead" });
+        pool.Hosts.Add(new(240, "offline-240") { State = "dead" });
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url);
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("spare is lost");
+        await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Forget: spare" })).ToBeVisibleAsync();
+        await Expect(page.Locator("#hosts tbody tr")).ToHaveCountAsync(4);
+    }
+
+    [Fact]
+    public async Task Tasks_of_all_hosts_have_names_and_finished_ones_fold_away()
+    {
+        var started = new DateTimeOffset(2020, 6, 15, 12, 0, 0, TimeSpan.Zero);
+        var running = new TaskReply("2-1", "merge", pool.Volumes[1].Volume, "running", 0.4, CanCancel: true) { Started = started };
+        pool.Hosts[1].Tasks.Add(running with { Task = "2-0", Kind = "upload", State = "done", Ended = started.AddSeconds(7) });
+        pool.Hosts[1].Tasks.Add(running);
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url, new() { Width = 390, Height = 844 });
+        await Expect(page.Locator("#tasks tbody tr")).ToHaveTextAsync(new Regex("^merge mail1. Jun 202040 %Cancel$"));
+        await Expect(page.Locator("#finished")).ToBeHiddenAsync();
+        await page.GetByText("1 finished recently").ClickAsync();
+        await Expect(page.Locator("#finished tr")).ToContainTextAsync("done after 7 s");
+        Assert.Equal(390, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
+    }
+
+    [Fact]
+    public async Task A_disk_shows_its_newest_backup_and_a_failed_attempt_is_not_one()
+    {
+        BackupAgeReply Backup(int disk, int year) => new(BackedUpDisk.Of(pool.Volumes[disk]), new(year, 6, 15, 12, 0, 0, TimeSpan.Zero));
+        pool.Hosts[1].Backups.AddRange(Backup(0, 2019), Backup(1, 2020) with { NeverSucceeded = true });
+        pool.Hosts[2].Backups.AddRange(Backup(0, 2020));
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url);
+        await Expect(page.Locator("#volumes td.care")).ToHaveTextAsync([new Regex("Jun 2020"), new Regex("none yet")]);
     }
 
     static async Task SubmitAsync(IPage page, string button, string typed, string outcome)

@@ -31,6 +31,15 @@ export function list(parent, items, key, create, draw) {
   }
 }
 
+// Fills a cell with a button for each [label, action]. describe(label) returns the button's name for screen readers.
+export function buttons(cell, actions, describe) {
+  list(cell, actions, ([label]) => label, () => make('button'), (button, [label, action]) => {
+    say(button, label);
+    button.setAttribute('aria-label', describe(label));
+    button.onclick = action;
+  });
+}
+
 export function bar(node, part) {
   const width = `${Math.min(100, Math.max(0, part * 100)).toFixed(1)}%`;
   if (node.style.width !== width) node.style.width = width;

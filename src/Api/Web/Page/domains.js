@@ -5,6 +5,9 @@ import { size } from './format.js';
 
 let isFollowing = false;
 
+// The host's other domains, each with the reply of its node, if there was one.
+export let otherDomains = [];
+
 // Stops by itself where there is no gateway, or no valid token.
 export async function followDomains() {
   if (isFollowing) return;
@@ -23,6 +26,7 @@ export async function followDomains() {
 
 function draw(domains, statuses) {
   find('domains').hidden = false;
+  otherDomains = domains.filter(({ name }) => name !== (chosenDomain ?? domains[0].name));
   list(find('domains'), domains, ({ name }) => name, () => make('a', '', make('strong'), make('span')), (link, { name, reply, error }) => {
     const status = statuses.find((one) => one.name === name)?.reply;
     const isDown = !reply || !(status?.leaseMarginSeconds > 0);

@@ -20,9 +20,12 @@ export const many = (number, one, more = one + 's') => `${count(number)} ${numbe
 
 const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 const day = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
+const dayOfYear = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' });
 
 export function time(when) {
   const date = new Date(when);
+  if (Number.isNaN(date.getTime())) return '';
+  if (Math.abs(Date.now() - date) > 180 * 86400 * 1000) return dayOfYear.format(date);
   return date.toDateString() === new Date().toDateString() ? clock.format(date) : `${day.format(date)}, ${clock.format(date).slice(0, 5)}`;
 }
 

@@ -1,8 +1,8 @@
 import { confirm } from './ask.js';
-import { find, list, make, say } from './dom.js';
-import { count, span } from './format.js';
+import { buttons, find, list, make, say } from './dom.js';
+import { count, many, span } from './format.js';
 import { ask } from './node.js';
-import { isLost, leader, may, pool } from './pool.js';
+import { hasVolumes, isLost, leader, may, pool } from './pool.js';
 
 const usual = 5;
 let all = false;
@@ -54,11 +54,41 @@ function draw(row, host) {
   lease.className = host.margin < host.lasts / 3 ? 'bad' : '';
   say(build, (host.build ?? '').replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1'));
   build.title = host.build ?? '';
-  const wanted = may('admin') && host.kind === 'node' && !isLost(host) ? [!leader() ? null : host.role === 'spm' ? 'Hand over' : host.maintenance ? null : 'Make SPM', host.maintenance ? 'End maintenance' : 'Maintenance'].filter(Boolean) : [];
-  list(acts, wanted, (word) => word, () => make('button'), (button, word) => {
-    say(button, word);
-    button.setAttribute('aria-label', `${word}: ${host.name}`);
-    button.onclick = () => (word.endsWith('aintenance') ? askMaintenance(host) : askHandOver(word === 'Make SPM' ? host : null));
+  buttons(acts, actionsOf(host), (word) => `${word}: ${host.name}`);
+}
+
+function actionsOf(host) {
+  if (!may('admin') || host.kind !== 'node') return [];
+  if (host.state === 'dead') return [hasVolumes(host) ? ['Confirm dead', () => askConfirmDead(host)] : ['Forget', () => askForget(host)]];
+  if (isLost(host)) return [];
+  const actions = [[host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)]];
+  if (!leader()) return actions;
+  if (host.role === 'spm') actions.unshift(['Hand over', () => askHandOver(null)]);
+  else if (!host.maintenance) actions.unshift(['Make SPM', () => askHandOver(host)]);
+  return actions;
+}
+
+function askConfirmDead(host) {
+  confirm({
+    title: `Is ${host.name} powered off?`,
+    text: `This releases its disks in this domain for other hosts. If ${host.name} is still running, its guests' disks will be corrupted. `
+      + 'Make sure that it is off, then type its name.',
+    yes: 'Release its disks',
+    danger: true,
+    name: { label: 'Host', value: '' },
+    call: (_, name) => ask('POST', `/hosts/${host.id}/confirm-dead`, { name }),
+    done: (reply) => `Released ${many(reply.cleared.length, 'volume')} of ${reply.name}.`,
+  });
+}
+
+function askForget(host) {
+  confirm({
+    title: `Forget ${host.name}?`,
+    text: 'The host is removed from this domain, and its name can be used again. This takes up to a few minutes.',
+    yes: 'Forget host',
+    danger: true,
+    call: () => ask('DELETE', `/hosts/${encodeURIComponent(host.name)}`),
+    done: () => `Forgot ${host.name}.`,
   });
 }
 

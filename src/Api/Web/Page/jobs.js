@@ -1,24 +1,12 @@
-// The dialogs that create, snapshot, resize, extend and delete disks.
+// The dialogs of the operations on disks and snapshots.
 import { confirm } from './ask.js';
-import { many, size } from './format.js';
+import { otherDomains } from './domains.js';
+import { many, size, time } from './format.js';
 import { ask, Refused } from './node.js';
-import { may, pool } from './pool.js';
+import { pool } from './pool.js';
 
 const GiB = 2 ** 30;
 const inGiB = (bytes) => +(bytes / GiB).toFixed(3);
-const hasChains = () => ['block', 'file'].includes(pool.node.kind);
-
-// The buttons of a row, as [label, action].
-export function jobsOf(row) {
-  if (!may('operator') || (row.disk ?? row).state || (row.disk ?? row).role) return [];
-  if (row.disk) return [['Delete', deleteSnapshot]];
-  return [
-    hasChains() && ['Snapshot', takeSnapshot],
-    ['Resize', resize],
-    row.on.length ? pool.node.kind === 'block' && allocated(row) < row.maximum && ['Extend', extend]
-      : !row.protected && ['Delete', deleteDisk],
-  ].filter(Boolean);
-}
 
 export const allocated = (volume) => pool.disks.get(volume.uuid)?.allocated ?? volume.allocated;
 
@@ -30,35 +18,129 @@ async function run(method, path, body) {
   return task;
 }
 
-export function createDisk() {
+// The template is optional.
+export function createDisk(template) {
+  const templates = [...pool.volumes].filter(([, one]) => one.role === 'template' && !one.state)
+    .map(([uuid, one]) => [uuid, `${one.alias ?? uuid.slice(0, 8)}, ${size(one.size)}`]);
+  const options = [['', 'none: an empty disk'], ...templates];
   confirm({
     title: 'New disk',
     text: 'The disk is thin: it uses space only as its guest writes.',
     yes: 'Create',
     name: { label: 'Name', value: '' },
+    choice: templates.length ? { label: 'Template', options, value: template?.uuid, sizes: true } : undefined,
     field: { label: 'Size', unit: 'GiB', value: 20 },
-    call: (value, name) => run('POST', '', { name, sizeBytes: Math.round(value * GiB) }),
+    call: (value, name, chosen) => run('POST', '', { name, sizeBytes: Math.round((value || 0) * GiB), template: chosen || undefined }),
     done: (task) => `Created ${task.result.alias}.`,
   });
 }
 
-async function extendTo(disk, sizeBytes) {
-  const { host } = await ask('GET', `/volumes/${disk.uuid}/snapshots`);
-  return ask('POST', `/volumes/${disk.uuid}/extend`, { sizeBytes }, host ? { 'Spm-Host': `${host}` } : {});
+export function clone(row) {
+  const disk = row.disk ?? row, snapshot = row.disk && row.name;
+  confirm({
+    title: snapshot ? `Clone snapshot ${snapshot} of ${disk.name}` : `Clone ${disk.name}`,
+    text: 'The new disk is an independent copy. A running guest keeps running.',
+    yes: 'Clone',
+    name: { label: 'Name', value: `${disk.name}-copy` },
+    call: (_, name) => run('POST', `/${disk.id}/clones`, { name, snapshot }),
+    done: () => `Cloned ${disk.name}.`,
+  });
 }
 
-function takeSnapshot(disk) {
+// A name addresses a disk in all domains of a host. The SPM knows only its own domain.
+async function checkName(name) {
+  if (name.includes('@')) throw new Refused(400, "Choose a name without '@', which separates a disk from its snapshot.");
+  for (const domain of otherDomains) {
+    const volumes = await fetch(`/v1/domains/${encodeURIComponent(domain.name)}/volumes`, { signal: AbortSignal.timeout(5000) })
+      .then((response) => (response.ok ? response.json() : [])).catch(() => []);
+    if (volumes.some((one) => one.alias === name)) throw new Refused(409, `Domain ${domain.name} has a disk of this name.`);
+  }
+}
+
+export function rename(disk) {
+  confirm({
+    title: `Rename ${disk.name}`,
+    text: 'Its snapshots are renamed with it. Scripts that use the name must be changed.',
+    yes: 'Rename',
+    name: { label: 'Name', value: disk.name },
+    call: async (_, alias) => {
+      await checkName(alias);
+      return ask('POST', `/volumes/${disk.id}/changes`, { change: 'describe', alias, unique: true });
+    },
+    done: (reply) => `Renamed ${disk.name} to ${reply.alias}.`,
+  });
+}
+
+export function protect(disk) {
+  const word = disk.protected ? 'Unprotect' : 'Protect';
+  confirm({
+    title: `${word} ${disk.name}?`,
+    text: 'A protected disk cannot be deleted, reverted, or replaced by a restore.',
+    yes: word,
+    call: () => run(disk.protected ? 'DELETE' : 'POST', `/${disk.id}/protection`),
+    done: () => `${word}ed ${disk.name}.`,
+  });
+}
+
+export function compact(disk) {
+  confirm({
+    title: `Compact ${disk.name}?`,
+    text: 'This returns the space that its guest has discarded to the pool. It needs room for a copy of the data meanwhile.',
+    yes: 'Compact',
+    call: () => run('POST', `/${disk.id}/compact`, {}),
+    done: () => `Compacted ${disk.name}.`,
+  });
+}
+
+export function move(disk) {
+  const options = otherDomains.map(({ name, reply }) => [name, `${name}, ${reply ? `${size(reply.space.freeBytes)} free` : 'no answer'}`]);
+  confirm({
+    title: `Move ${disk.name}`,
+    text: 'The disk moves with its snapshots. A running guest keeps running.',
+    yes: 'Move',
+    choice: { label: 'Domain', options, value: options[0][0] },
+    call: (_, __, to) => run('POST', `/${disk.id}/move`, { to }),
+    done: () => `Moved ${disk.name}.`,
+  });
+}
+
+function requireName(disk, typed) {
+  if (typed.normalize() !== disk.name.trim().normalize()) throw new Refused(400, `That is not the name of this disk, ${disk.name}.`);
+}
+
+export function revert({ disk, name, taken }) {
+  confirm({
+    title: `Revert ${disk.name} to ${name}?`,
+    text: `Everything that was written after ${taken ? time(taken * 1000) : 'this snapshot'} is lost, and so are newer snapshots. `
+      + `${disk.on.length ? 'Stop its guest first. ' : ''}Type the disk's name to confirm.`,
+    yes: 'Revert disk',
+    danger: true,
+    name: { label: 'Disk', value: '' },
+    call: (_, typed) => {
+      requireName(disk, typed);
+      return run('POST', `/${disk.id}/revert`, { snapshot: name });
+    },
+    done: () => `Reverted ${disk.name} to ${name}.`,
+  });
+}
+
+async function extendTo(disk, sizeBytes) {
+  const { volume, host } = await ask('GET', `/volumes/${disk.id}/snapshots`);
+  return ask('POST', `/volumes/${volume}/extend`, { sizeBytes }, host ? { 'Spm-Host': `${host}` } : {});
+}
+
+export function takeSnapshot(disk) {
   confirm({
     title: `Take a snapshot of ${disk.name}`,
     text: 'The snapshot keeps the current content of this disk. A running guest keeps running.',
     yes: 'Take snapshot',
     name: { label: 'Name', value: new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-') },
-    call: (_, name) => run('POST', `/${disk.uuid}/snapshots`, { name }),
+    call: (_, name) => run('POST', `/${disk.id}/snapshots`, { name }),
     done: () => `Took a snapshot of ${disk.name}.`,
   });
 }
 
-function resize(disk) {
+export function resize(disk) {
   confirm({
     title: `Resize ${disk.name}`,
     text: `Its size is ${size(disk.size)}. A disk cannot be made smaller again.`,
@@ -67,13 +149,13 @@ function resize(disk) {
     call: (value) => {
       const virtualSizeBytes = Math.round(value * GiB);
       if (virtualSizeBytes <= disk.size) throw new Refused(400, `Enter more than the current size, ${size(disk.size)}.`);
-      return run('POST', `/${disk.uuid}/resize`, { sizeBytes: virtualSizeBytes });
+      return run('POST', `/${disk.id}/resize`, { sizeBytes: virtualSizeBytes });
     },
     done: () => `Resized ${disk.name}.`,
   });
 }
 
-function extend(disk) {
+export function extend(disk) {
   confirm({
     title: `Extend ${disk.name}`,
     text: `${size(allocated(disk))} of at most ${size(disk.maximum)} is allocated. Volumes of watched guests grow automatically.`,
@@ -84,8 +166,8 @@ function extend(disk) {
   });
 }
 
-async function deleteDisk(disk) {
-  const { definedIn = [] } = await ask('GET', `/disks/${disk.uuid}`).catch(() => ({}));
+export async function deleteDisk(disk) {
+  const { definedIn = [] } = await ask('GET', `/disks/${disk.id}`).catch(() => ({}));
   const users = definedIn.map(({ guest, host }) => `Guest ${guest} on ${host} will not start without it.`).join(' ');
   confirm({
     title: `Delete ${disk.name}?`,
@@ -95,21 +177,21 @@ async function deleteDisk(disk) {
     danger: true,
     name: { label: 'Name', value: '' },
     call: (_, name) => {
-      if (name.normalize() !== disk.name.trim().normalize()) throw new Refused(400, `That is not the name of this disk, ${disk.name}.`);
-      return run('DELETE', `/${disk.uuid}`);
+      requireName(disk, name);
+      return run('DELETE', `/${disk.id}`);
     },
     done: (task) => `Deleted ${disk.name}; ${size(task.deleted.freedBytes)} freed.`,
   });
 }
 
 // Identify the snapshot by name: a merge passes its volume to the next newer snapshot, and this row may be seconds old.
-function deleteSnapshot({ disk, name }) {
+export function deleteSnapshot({ disk, name }) {
   confirm({
     title: `Delete snapshot ${name}?`,
     text: `${disk.name} keeps its current content, but can no longer be reverted to this snapshot.`,
     yes: 'Delete snapshot',
     danger: true,
-    call: () => run('DELETE', `/${disk.uuid}/snapshots/${encodeURIComponent(name)}`),
+    call: () => run('DELETE', `/${disk.id}/snapshots/${encodeURIComponent(name)}`),
     done: () => `Deleted snapshot ${name}.`,
   });
 }

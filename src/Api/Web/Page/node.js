@@ -14,7 +14,6 @@ export async function ask(method, path, body, headers = {}) {
   } catch {
     throw new Refused(0, 'This node does not answer. It may or may not have received the request.');
   }
-  if (response.type === 'opaqueredirect') throw new Refused(307, 'Another host handles this request, and this node does not forward it.');
   if (!response.ok) throw await refusalOf(response);
   return response.status === 204 ? null : response.json();
 }

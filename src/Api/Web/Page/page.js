@@ -1,24 +1,26 @@
 import { find, say } from './dom.js';
 import { followDomains } from './domains.js';
 import { drawFreeSpace, drawLatency } from './graphs.js';
+import { drawGuestList, followStopped } from './guests.js';
 import { drawHosts } from './hosts.js';
 import { ask, follow, Refused } from './node.js';
-import { drawEvents, drawGuests, drawSpace, drawTasks, drawVerdict, showLost } from './parts.js';
+import { drawEvents, drawGuests, drawSpace, drawVerdict, showLost } from './parts.js';
 import { pool, take } from './pool.js';
-import { followStopped } from './stopped.js';
+import { drawTasks } from './tasks.js';
 import { show, takeVolumes } from './volumes.js';
 
 // Each drawing function, with the kinds of rows that make it redraw.
 const parts = [
   [drawVerdict, ['node', 'warnings', 'hosts', 'guests', 'disks', 'space', 'volumes']],
   [drawGuests, ['guests', 'disks', 'volumes']],
-  [() => followStopped(pool.guests), ['guests']],
+  [followStopped, ['guests']],
+  [drawGuestList, ['guests', 'disks', 'volumes']],
   [drawSpace, ['space']],
   [drawFreeSpace, ['space', 'history']],
   [drawLatency, ['latency']],
-  [drawHosts, ['you', 'hosts']],
-  [drawTasks, ['tasks', 'volumes', 'you']],
-  [takeVolumes, ['you', 'volumes', 'guests']],
+  [drawHosts, ['you', 'hosts', 'volumes']],
+  [drawTasks, ['tasks', 'you']],
+  [takeVolumes, ['you', 'volumes', 'guests', 'backups']],
   [show, ['disks']],
   [drawEvents, ['events']],
 ];

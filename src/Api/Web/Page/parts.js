@@ -1,9 +1,7 @@
 // The smaller parts of the page.
-import { confirm } from './ask.js';
 import { bar, find, list, make, say } from './dom.js';
 import { many, size, span, time } from './format.js';
-import { ask } from './node.js';
-import { fillsUp, leader, may, pool, standing, verdict, volumeName } from './pool.js';
+import { fillsUp, leader, pool, standing, verdict } from './pool.js';
 
 const words = { bad: 'Urgent', care: 'Warning', note: 'Note' };
 
@@ -87,43 +85,6 @@ export function drawSpace() {
     say(row.firstChild, name);
     say(row.lastChild, value);
     row.lastChild.className = look;
-  });
-}
-
-export function drawTasks() {
-  const tasks = [...pool.tasks].map(([id, task]) => ({ id, ...task }));
-  find('tasks-part').hidden = !tasks.length;
-  list(find('tasks').tBodies[0], tasks, (task) => task.id, () => {
-    const track = make('div', 'bar', make('i', 'used'));
-    track.setAttribute('aria-hidden', 'true');
-    const row = make('tr', '', make('th'), make('td'), make('td', '', make('span'), track, make('small', 'bad')), make('td', 'acts'));
-    row.firstChild.scope = 'row';
-    return row;
-  }, (row, task) => {
-    const [kind, volume, state, acts] = row.cells;
-    const runs = task.state === 'running' || task.state === 'cancelling';
-    say(kind, task.kind);
-    say(volume, volumeName(task.volume));
-    say(state.children[0], task.state === 'running' ? `${Math.floor(task.progress * 100)} %` : task.state);
-    state.children[1].hidden = !runs;
-    bar(state.children[1].firstChild, task.progress);
-    say(state.children[2], task.error ?? '');
-    const mayCancel = may('operator') && task.canCancel && task.state === 'running';
-    list(acts, mayCancel ? ['Cancel'] : [], (word) => word, () => make('button'), (button, word) => {
-      say(button, word);
-      button.setAttribute('aria-label', `Cancel: ${task.kind} ${volumeName(task.volume)}`);
-      button.onclick = () => askCancel(task);
-    });
-  });
-}
-
-function askCancel(task) {
-  confirm({
-    title: `Cancel: ${task.kind} ${volumeName(task.volume)}?`,
-    text: `${Math.floor(task.progress * 100)} % complete. Partial work is rolled back, and the task has to be started again.`,
-    yes: 'Cancel the task',
-    call: () => ask('DELETE', `/tasks/${encodeURIComponent(task.id)}`),
-    done: (reply) => `The task is ${reply.state}.`,
   });
 }
 

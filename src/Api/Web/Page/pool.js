@@ -6,8 +6,8 @@ const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admi
 const late = ['volumes', 'events'];
 
 export const pool = {
-  you: {}, node: null, warnings: [], space: null, history: [], latency: null, events: [],
-  hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), tasks: new Map(),
+  you: {}, node: null, warnings: [], space: null, history: [], latency: null, events: [], tasks: [],
+  hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), backups: new Map(),
 };
 
 export const may = (role) => roles.indexOf(pool.you.role) >= roles.indexOf(role);
@@ -50,7 +50,8 @@ const order = { bad: 0, care: 1, note: 2 };
 export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' || host.state === 'dead');
 
 // A lost host with active volumes is urgent: its guests may be down, and their disks cannot be used elsewhere.
-const hasVolumes = (host) => [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
+export const hasVolumes = (host) =>
+  [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
 // The node warns only shortly before the pool is full, but adding storage can take days.
 export const fillsUp = (space) => space.secondsToFull < 7 * 86400;
@@ -93,21 +94,25 @@ export function verdict() {
     if (space.level === 'low') fact('care', 'space is running low', why);
   }
   const gone = lost.filter((host) => host !== spm && hasVolumes(host)).map((host) => host.name);
-  for (const host of lost.filter((one) => one !== spm && !gone.includes(one.name))) {
-    said.push({ level: 'note', hosts: [], text: `${host.name} stopped without releasing its host id; no volume is in use there` });
-  }
+  const idle = lost.filter((host) => host !== spm && !gone.includes(host.name)).map((host) => host.name);
+  const areLost = (some) => (some.length === 1 ? `${some[0]} is lost` : `${many(some.length, 'host')} are lost`);
   if (gone.length) {
-    fact('bad', gone.length === 1 ? `${gone[0]} is lost` : `${many(gone.length, 'host')} are lost`,
-      `${gone.length === 1 ? 'It does' : `${names(gone)} do`} not renew the lease. Guests may still be running there. `
-      + 'Restart the node, or boot the machine.');
+    fact('bad', areLost(gone), `Disks are still in use on ${names(gone)}, and guests may be running there. Restart the node, or boot the `
+      + 'machine. If it stays off, an admin releases its disks with "Confirm dead", so that its guests can start on another host.');
+  }
+  if (idle.length) {
+    fact('care', areLost(idle), `No disk is in use on ${names(idle)}. Restart the node, or boot the machine. `
+      + 'If it is gone for good, an admin removes it with "Forget".');
   }
   for (const host of hosts.filter((one) => one.silence && !lost.includes(one) && !said.some((other) => other.text.includes(one.name)))) {
     said.push({ level: 'care', hosts: [], text: `${host.name} renews its lease, but its node does not answer: ${host.silence}` });
   }
   said.sort((a, b) => order[a.level] - order[b.level]);
   const others = said.filter((one) => one.level !== 'note');
-  if (!facts.length && others.length) fact(others[0].level, many(others.length, 'warning'));
+  const isWorst = others.length && facts.every((one) => order[one.level] > order[others[0].level]);
+  if (isWorst) fact(others[0].level, many(others.length, 'warning'));
   if (space?.level === 'ample' && fillsUp(space)) fact('care', `the pool will be full in ${span(space.secondsToFull)} at this rate`);
+  facts.sort((a, b) => order[a.level] - order[b.level]);
   const text = facts.slice(0, 2).map((one) => one.text).join(', and ') || 'all is well';
   return { level: facts[0]?.level ?? 'good', text: text.replace(/^(the|there|guest|only|space|all)\b/, (first) => first[0].toUpperCase() + first.slice(1)), means: facts.map((one) => one.means).filter(Boolean).join(' '), said };
 }

@@ -1,14 +1,17 @@
 // The table of disks, each with its snapshots below it.
-import { find, list, make, say } from './dom.js';
-import { count, many, size } from './format.js';
-import { allocated, createDisk, jobsOf } from './jobs.js';
+import { buttons, find, list, make, say } from './dom.js';
+import { count, many, size, time } from './format.js';
+import { allocated, createDisk } from './jobs.js';
+import { buttonsOf, titleOf } from './menu.js';
 import { may, pool } from './pool.js';
 
 const perPage = 50;
+// As in the alert SpmBackupOld.
+const backupOverdueMs = 36 * 3600 * 1000;
 const collator = new Intl.Collator('en', { numeric: true });
 let sort = { by: 'state', down: false }, page = 0, all = [], found = [];
 
-find('new-disk').addEventListener('click', createDisk);
+find('new-disk').addEventListener('click', () => createDisk());
 find('search').addEventListener('input', () => { page = 0; choose(); });
 find('back').addEventListener('click', () => turn(-1));
 find('next').addEventListener('click', () => turn(1));
@@ -33,7 +36,8 @@ export function takeVolumes() {
   find('new-disk').hidden = !may('operator');
   const guests = new Map([...pool.guests.values()].flatMap((guest) => guest.disks.map((disk) => [disk.volume, guest.name])));
   all = [...pool.volumes].map(([uuid, volume]) => {
-    const one = { uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest: guests.get(uuid) ?? '' };
+    const one = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest: guests.get(uuid) ?? '' };
+    one.backup = pool.backups.get(`${volume.image}/${volume.alias ?? ''}`);
     one.words = [one.name, uuid, one.guest, ...one.on, stateOf(one).text, ...one.snapshots.map((snapshot) => snapshot.name)]
       .join('\n').toLowerCase();
     return one;
@@ -76,7 +80,7 @@ export function show() {
 const used = (volume) => (volume.snapshots ?? []).reduce((sum, snapshot) => sum + snapshot.allocated, allocated(volume));
 
 function stateOf(volume) {
-  if (volume.disk) return { text: 'snapshot', more: '' };
+  if (volume.disk) return { text: 'snapshot', more: volume.taken ? time(volume.taken * 1000) : '' };
   const held = pool.disks.get(volume.uuid)?.held;
   if (volume.problems) return { rank: 0, text: volume.state ?? 'damaged', more: volume.problems.join('. '), level: 'bad' };
   if (held) return { rank: 1, text: `${many(held, 'write')} waiting for space`, more: place(volume), level: 'bad' };
@@ -89,13 +93,14 @@ const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '')
 
 function create() {
   const row = make('tr', '', make('th', '', make('span'), make('span', 'tag')), make('td', 'wide'),
-    make('td', '', make('span'), make('span', 'beside')), make('td', 'number wide'), make('td', 'number'), make('td', 'acts'));
+    make('td', '', make('span'), make('span', 'beside')), make('td', 'wide'), make('td', 'number wide'),
+    make('td', 'number'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
 }
 
 function draw(row, volume) {
-  const [name, guest, state, whole, has, acts] = row.cells;
+  const [name, guest, state, backup, whole, has, acts] = row.cells;
   const says = stateOf(volume), bytes = used(volume), written = pool.disks.get(volume.uuid)?.written;
   row.className = volume.disk ? 'snapshot' : '';
   say(name.firstChild, volume.name);
@@ -105,14 +110,18 @@ function draw(row, volume) {
   say(state.firstChild, says.text);
   say(state.lastChild, says.more);
   say(guest, volume.guest ?? '');
+  drawBackup(backup, volume);
   has.title = written === undefined ? '' : `Highest write at ${size(written)}`;
   if (row.bytes_ !== undefined && bytes > row.bytes_) { has.classList.remove('grew'); void has.offsetWidth; has.classList.add('grew'); }
   row.bytes_ = bytes;
   say(has, size(bytes));
   say(whole, size(volume.size));
-  list(acts, jobsOf(volume), ([word]) => word, () => make('button'), (button, [word, job]) => {
-    say(button, word);
-    button.setAttribute('aria-label', `${word} ${volume.disk ? `${volume.disk.name}@` : ''}${volume.name}`);
-    button.onclick = () => job(volume);
-  });
+  buttons(acts, buttonsOf(volume), (word) => `${word} ${titleOf(volume)}`);
+}
+
+function drawBackup(cell, { backup, disk, role }) {
+  cell.className = 'wide';
+  if (!backup) return say(cell, disk || role ? '' : '–');
+  say(cell, backup.neverSucceeded ? 'none yet' : time(backup.since));
+  if (Date.now() - new Date(backup.since) > backupOverdueMs) cell.classList.add('care');
 }

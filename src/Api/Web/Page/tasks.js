@@ -1,0 +1,59 @@
+// The tasks of all hosts. Running ones are always shown; finished ones fold away.
+import { confirm } from './ask.js';
+import { bar, buttons, find, list, make, say } from './dom.js';
+import { count, span, time } from './format.js';
+import { ask } from './node.js';
+import { may, pool } from './pool.js';
+
+const runs = (task) => task.state === 'running' || task.state === 'cancelling';
+const percent = (task) => `${Math.floor(task.progress * 100)} %`;
+
+export function drawTasks() {
+  const running = pool.tasks.filter(runs), finished = pool.tasks.filter((task) => !runs(task));
+  const failed = finished.filter((task) => task.state === 'failed').length;
+  say(find('tasks-note'), `${running.length ? count(running.length) : 'none'} running`);
+  find('tasks').hidden = !running.length;
+  find('finished-part').hidden = !finished.length;
+  say(find('finished-title'), `${count(finished.length)} finished recently${failed ? `, ${count(failed)} of them failed` : ''}`);
+  list(find('tasks').tBodies[0], running, (task) => task.id, create, draw);
+  list(find('finished').tBodies[0], finished, (task) => task.id, create, draw);
+}
+
+function create() {
+  const track = make('div', 'bar', make('i', 'used'));
+  track.setAttribute('aria-hidden', 'true');
+  const row = make('tr', '', make('th', '', make('span', 'kind'), ' ', make('span')), make('td', 'when'),
+    make('td', '', make('span'), track, make('small')), make('td', 'acts'));
+  row.firstChild.scope = 'row';
+  return row;
+}
+
+function stateOf(task) {
+  if (task.state === 'running') return percent(task);
+  if (!task.started || !task.ended) return task.state;
+  return `${task.state} after ${span((new Date(task.ended) - new Date(task.started)) / 1000)}`;
+}
+
+function draw({ cells: [name, started, state, acts] }, task) {
+  const [words, track, remark] = state.children;
+  say(name.firstChild, task.kind);
+  say(name.lastChild, task.subject);
+  say(started, task.started ? time(task.started) : '');
+  say(words, stateOf(task));
+  track.hidden = !runs(task);
+  bar(track.firstChild, task.progress);
+  say(remark, task.error ?? task.waits ?? '');
+  remark.className = task.error ? 'bad' : '';
+  const mayCancel = may('operator') && task.canCancel && task.state === 'running';
+  buttons(acts, mayCancel ? [['Cancel', () => askCancel(task)]] : [], (word) => `${word}: ${task.kind} ${task.subject}`);
+}
+
+function askCancel(task) {
+  confirm({
+    title: `Cancel: ${task.kind} ${task.subject}?`,
+    text: `${percent(task)} complete. Partial work is rolled back, and the task has to be started again.`,
+    yes: 'Cancel the task',
+    call: () => ask('DELETE', `/disk-tasks/${encodeURIComponent(task.id)}`),
+    done: (reply) => `The task is ${reply.state}.`,
+  });
+}

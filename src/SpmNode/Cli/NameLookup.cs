@@ -1,0 +1,20 @@
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Reads the names of volumes for a list that must also work while the storage does not respond.</summary>
+static class NameLookup
+{
+    static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+
+    /// <returns>No names if the volumes cannot be listed in time.</returns>
+    public static async Task<VolumeNames> ReadAsync(NodeClient node)
+    {
+        try
+        {
+            return new VolumeNames(await node.AskAsync(new ListVolumesRequest()).WaitAsync(Limit));
+        }
+        catch (Exception unread) when (unread is Refusal or TimeoutException)
+        {
+            return VolumeNames.None;
+        }
+    }
+}
