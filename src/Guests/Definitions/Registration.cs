@@ -39,8 +39,7 @@ sealed class Registration(
             gate.RequireCurrent(now, domain, portable, isFile: step.Xml is not null);
             return gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
         });
-        var state = FirmwareState.Of(guest.Valid);
-        if (files.Tpm is not null && !state.HasTpm || files.Nvram is not null && !state.HasNvram)
+        if (files.Parts.Any(part => FirmwareOrigin.Of(guest.Valid, part) is null))
         {
             notes.Warnings.Add("the guest has no TPM state or no UEFI variables yet, so its next start creates them. If it has run with "
                 + "them on another host, unregister it, and register it there");

@@ -54,7 +54,7 @@ static class DependentGuests
             connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, Timeout.InfiniteTimeSpan);
         if (answer.Value?.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
         {
-            throw Refusal.Conflict($"the disk was not moved: guest '{guest}' is saved on '{host}', and could not resume afterwards. "
+            throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
                 + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
                 + $"'virsh managedsave-remove {Shell.Word(guest)}'.");
         }
