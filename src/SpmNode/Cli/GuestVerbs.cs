@@ -14,7 +14,7 @@ static class GuestVerbs
 
     public static Command Create() => new("guest", "Guests whose disks a node extends before they fill up")
     {
-        Watch(), List(), Forget(), GuestImports.GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
+        Watch(), List(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
         MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
         DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestRestoreVerb.Create(),
     };

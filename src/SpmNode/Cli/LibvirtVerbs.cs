@@ -6,6 +6,7 @@ using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Cli;
 

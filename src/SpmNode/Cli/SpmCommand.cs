@@ -3,8 +3,8 @@ using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
+using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.Gateway;
 using OvirtSpm.SpmNode.Setup;
 using OvirtSpm.Tools.Commands;
 

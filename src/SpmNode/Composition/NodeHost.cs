@@ -10,8 +10,8 @@ using OvirtSpm.Linux;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
-using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Gateway;
+using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Composition;

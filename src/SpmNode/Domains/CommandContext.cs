@@ -1,3 +1,5 @@
+using OvirtSpm.SpmNode.Settings;
+
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Connects an operation to the running command: its user, its domains and its terminal.</summary>

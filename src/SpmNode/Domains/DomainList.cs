@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;

@@ -1,4 +1,5 @@
 using OvirtSpm.Api.Http;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Domains;
 

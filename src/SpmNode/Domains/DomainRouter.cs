@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Domains;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using OvirtSpm.Api.Http;
-using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Gateway;
 

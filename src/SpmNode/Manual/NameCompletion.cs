@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Manual;

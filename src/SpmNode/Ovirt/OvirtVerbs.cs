@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Ovirt;
 

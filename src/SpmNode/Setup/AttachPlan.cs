@@ -5,7 +5,6 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
 

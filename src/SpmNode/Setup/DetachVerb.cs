@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Node.Setup;
-using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Setup;

@@ -6,7 +6,7 @@ using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Workflows.Disks;
 
-namespace OvirtSpm.SpmNode.GuestImports;
+namespace OvirtSpm.Workflows.Imports;
 
 /// <param name="From">The old file; null if an interrupted import had already switched the disk.</param>
 sealed record ImportedDisk(string Target, string Volume, string Alias, string? From);

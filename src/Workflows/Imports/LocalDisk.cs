@@ -5,7 +5,7 @@ using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 
-namespace OvirtSpm.SpmNode.GuestImports;
+namespace OvirtSpm.Workflows.Imports;
 
 /// <summary>A writable disk of a libvirt guest that is a file or a device of its host.</summary>
 /// <param name="Image">The disk's chain as a <c>json:</c> source for qemu-img, with the formats that the definition states.</param>

@@ -1,9 +1,8 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using OvirtSpm.Api.Http;
-using OvirtSpm.SpmNode.Settings;
 
-namespace OvirtSpm.SpmNode.Domains;
+namespace OvirtSpm.SpmNode.Settings;
 
 /// <summary>The domains of this host, from its settings alone: storage may hang, so it is never touched here.</summary>
 /// <remarks><code>

@@ -7,10 +7,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 using OvirtSpm.Api.Http;
-using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.SpmNode.Gateway;
 using OvirtSpm.SpmNode.Settings;
 
-namespace OvirtSpm.SpmNode.Gateway;
+namespace OvirtSpm.SpmNode.Composition;
 
 /// <summary><c>spm gateway</c>: the one API port of a host with several domains. It never opens storage, so it cannot hang.</summary>
 static class GatewayHost

@@ -2,9 +2,9 @@ using System.CommandLine;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.Workflows.Imports;
 
-namespace OvirtSpm.SpmNode.GuestImports;
+namespace OvirtSpm.SpmNode.GuestCommands;
 
 /// <summary><c>spm guest import</c>.</summary>
 static class GuestImportVerb

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Disks;
 
-namespace OvirtSpm.SpmNode.Domains;
+namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary><c>spm domain drain</c>.</summary>
 static class DrainVerb
