@@ -87,12 +87,16 @@ public partial class ArchitectureTests
     [InlineData("Api", "Web Http Client Tasks")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
+    [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts")]
+    // The node and the gateway run the first three, so they cannot use a command or its routing.
+    [InlineData("SpmNode", "Settings Gateway Composition Domains Manual Setup Ovirt GuestCommands Cli")]
     public void A_folder_uses_only_folders_below_it(string project, string folders)
     {
         var order = folders.Split(' ');
-        var used = new ArchLoader().LoadAssemblies(Assembly.Load(project)).Build().Types
+        var used = new ArchLoader().LoadAssemblies(Assembly.Load(project == "SpmNode" ? "spm" : project)).Build().Types
             .SelectMany(type => type.Dependencies.Select(dependency => (From: type.FullName, To: dependency.Target.FullName)))
             .Where(use => Level(use.From) >= 0 && Level(use.From) != Level(use.To))
+            .Where(use => !use.To.StartsWith("OvirtSpm.SpmNode.StorageKinds", StringComparison.Ordinal))
             .Where(use => use.To.StartsWith($"OvirtSpm.{project}.", StringComparison.Ordinal)).ToList();
         Assert.All(order[1..], folder => Assert.NotEmpty(SourceFiles($"src/{project}/{folder}")));
         Assert.NotEmpty(used);
@@ -102,6 +106,12 @@ public partial class ArchitectureTests
 
         int Level(string type) => Array.FindIndex(order, one => type.StartsWith($"OvirtSpm.{project}.{one}.", StringComparison.Ordinal));
     }
+
+    [Fact]
+    public void A_workflow_gets_its_user_its_clock_and_its_output_from_its_context() => AssertNone(
+        SourceFiles("src/Workflows").SelectMany(file => file.Lines.Where(line => BypassesTheContext().IsMatch(line.Text))
+            .Select(line => $"{file.Path}:{line.Number}: {line.Text.Trim()}")),
+        "Use WorkflowContext.");
 
     [Fact]
     public void Namespaces_follow_the_folders() =>
@@ -206,6 +216,9 @@ public partial class ArchitectureTests
 
     [GeneratedRegex(@"ConfigureAwait\(|Task\.Run\(|DateTime(Offset)?\.(Utc)?Now|Guid\.NewGuid|Random\.Shared|CancelAsync|new Thread\(|Stopwatch|TimeProvider\.System|Parallel\.")]
     private static partial Regex LeavesTheScheduler();
+
+    [GeneratedRegex(@"\b(Console\.|TokenClient\.|AsyncLocal|new NodeClient\((?!url, timeout)|DateTime(Offset)?\.(Utc)?Now)")]
+    private static partial Regex BypassesTheContext();
 
     [GeneratedRegex(@"<ProjectReference Include=""[\w./]+/([\w.]+)\.csproj""")]
     private static partial Regex ProjectReference();

@@ -17,11 +17,11 @@ static class UsageErrors
             // 'spm' or 'spm volume' alone lists the commands. Unless help was requested, use stderr, so that a script with an empty
             // variable does not mistake the list for a result.
             var asked = parsed.UnmatchedTokens.Count > 0;
-            parsed.RootCommandResult.Command.Parse([.. NameOf(parsed.CommandResult).Split(' ')[1..], "--help"])
+            parsed.RootCommandResult.Command.Parse([.. Manual.Verb.NameOf(parsed.CommandResult).Split(' ')[1..], "--help"])
                 .Invoke(new InvocationConfiguration { Output = asked ? Console.Out : Console.Error });
             return asked ? 0 : 2;
         }
-        var verb = NameOf(parsed.CommandResult);
+        var verb = Manual.Verb.NameOf(parsed.CommandResult);
         var messages = parsed.Errors.Select(error => Explain(error, parsed)).Distinct().ToList();
         // An unknown subcommand also causes a "missing command" error; report only the cause.
         if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var unknown, ..])
@@ -44,17 +44,11 @@ static class UsageErrors
         {
             return null;
         }
-        var (verb, known) = (NameOf(parsed.CommandResult), parsed.CommandResult.Command.Options.Select(one => one.Name));
+        var (verb, known) = (Manual.Verb.NameOf(parsed.CommandResult), parsed.CommandResult.Command.Options.Select(one => one.Name));
         return Failures.Report(
             $"'{verb}' has no option '{unknown}'.{Suggestion(unknown, known)} If that is a name, put '--' before it.\nTry: {verb} --help",
             nameof(RefusalCode.Invalid));
     }
-
-    /// <summary>
-    /// Returns the full command name. The root is always "spm": the parser names it after the process, which may be another program.
-    /// </summary>
-    public static string NameOf(CommandResult result) =>
-        result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 
     static string Explain(ParseError error, ParseResult parsed)
     {

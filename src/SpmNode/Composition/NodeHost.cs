@@ -134,7 +134,7 @@ static class NodeHost
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
             Disks = new DiskService(
                 domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)),
-                () => DomainRoute.Of(HostDomains.Read())),
+                () => HostDomains.Read().Nodes),
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {

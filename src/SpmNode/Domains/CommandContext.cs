@@ -28,7 +28,7 @@ static class CommandContext
 
     /// <summary>Adds the host's domain to the context of a command that was not routed, because the host has only one.</summary>
     public static WorkflowContext WithHostDomains(this WorkflowContext context) =>
-        context with { Domains = DomainRoute.Current ?? DomainRoute.Of(HostDomains.Read()) };
+        context with { Domains = DomainRoute.Current ?? HostDomains.Read().Nodes };
 
     public static void Note(string text) => Console.Error.WriteLine($"spm: {PlainText.Line(text)}");
 

@@ -26,7 +26,7 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All) : DomainSet(All)
     /// <summary>The domain that <c>--to-domain</c> names.</summary>
     public DomainNode? Destination { get; init; }
 
-    public static DomainRoute Of(HostDomains host) => new([.. host.All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);
+    public static DomainRoute Of(HostDomains host) => new(host.Nodes.All);
 
     /// <returns>Null if there is no gateway at the address.</returns>
     public static async Task<DomainRoute?> AtAsync(string url)

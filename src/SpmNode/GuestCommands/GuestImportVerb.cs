@@ -24,7 +24,8 @@ static class GuestImportVerb
             }
             var domain = await Virsh.CurrentAsync(parsed.GetValue(guest)!.Trim());
             using var alone = Lock(domain);
-            var (import, asJson) = (new GuestImport(node, domain, stop), parsed.GetValue(json));
+            var asJson = parsed.GetValue(json);
+            var import = new GuestImport(CommandContext.Create(asJson, stop), node, domain);
             var disks = await TerminalProgress.RunAsync("importing", asJson, import.RunAsync);
             import.Notes.ForEach(note => Console.Error.WriteLine($"spm: {PlainText.Line(note)}"));
             await DefinitionVerbs.TryRegisterAsync(node, $"{domain.Uuid}");

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
-using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.SpmNode.Manual;
 
@@ -16,7 +15,7 @@ sealed class GroupedHelp(SynchronousCommandLineAction standard, IReadOnlyDiction
         if (command is not RootCommand)
         {
             standard.Invoke(parseResult);
-            var examples = Examples.Of(UsageErrors.NameOf(parseResult.CommandResult), isGroup: command.Subcommands.Count > 0).ToList();
+            var examples = Examples.Of(Verb.NameOf(parseResult.CommandResult), isGroup: command.Subcommands.Count > 0).ToList();
             output.Write(examples is [] ? "" : $"Examples:\n  {string.Join("\n  ", examples)}\n\n");
             return 0;
         }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using System.CommandLine.Help;
+using System.CommandLine.Parsing;
 
 namespace OvirtSpm.SpmNode.Manual;
 
@@ -29,4 +30,10 @@ sealed record Verb(string Name, Command Command)
 
     static IEnumerable<Verb> Below(string name, Command command) =>
         command.Subcommands.Where(part => !part.Hidden).SelectMany(part => Below($"{name} {part.Name}", part)).Prepend(new Verb(name, command));
+
+    /// <summary>
+    /// Returns the full command name. The root is always "spm": the parser names it after the process, which may be another program.
+    /// </summary>
+    public static string NameOf(CommandResult result) =>
+        result.Parent is CommandResult above ? $"{NameOf(above)} {result.Command.Name}" : "spm";
 }

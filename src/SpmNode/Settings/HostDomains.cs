@@ -30,6 +30,9 @@ sealed partial class HostDomains
     public HostDomain Home => All is [var home, ..] ? home
         : throw Refusal.NotFound("this host has no domain. 'spm init' creates a pool, and 'spm join' adds this host to one.");
 
+    /// <summary>The nodes of <see cref="All"/>.</summary>
+    public DomainSet Nodes => new([.. All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);
+
     public static HostDomains Read() => new();
 
     public static bool IsName(string text) => Name().IsMatch(text) && !Guid.TryParse(text, out _);

@@ -16,7 +16,7 @@ sealed record ImportedDisk(string Target, string Volume, string Alias, string? F
 /// The import keeps no state. A copy has a temporary alias until the guest uses it, so a repeated import completes the copies that libvirt
 /// refers to, and deletes the others.
 /// </remarks>
-sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationToken stop)
+sealed partial class GuestImport(WorkflowContext context, NodeClient node, DomainXml guest)
 {
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
@@ -47,8 +47,10 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
             {
                 volumes[disk.Target] = await CreateAsync(disk, domain.IsRunning);
             }
-            await (disks is [] ? Task.CompletedTask
-                : domain.IsRunning ? MirrorAsync(volumes, progress) : CopyAsync(disks, volumes, progress));
+            if (disks is not [])
+            {
+                await (domain.IsRunning ? MirrorAsync(volumes, progress) : CopyAsync(disks, volumes, progress));
+            }
         }
         catch
         {
@@ -89,7 +91,10 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
                 Notes.Add($"{disk.Target} keeps its cache mode until the guest is shut down, which may prevent a migration");
             }
         }
-        await (disks is [] ? Task.CompletedTask : RefuseOldStatesAsync());
+        if (disks is not [])
+        {
+            await RefuseOldStatesAsync();
+        }
         return disks;
     }
 
@@ -114,7 +119,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
 
     async Task<string> CreateAsync(LocalDisk disk, bool isRunning)
     {
-        stop.ThrowIfCancellationRequested();
+        context.Stop.ThrowIfCancellationRequested();
         var volume = await node.AskAsync(
             new CreateVolumeRequest($"{Guid.NewGuid()}", null, disk.SizeBytes, "cow", disk.Target + suffix, Request: ids.Next()));
         if (isRunning && volume.VirtualSizeBytes != disk.SizeBytes)
@@ -142,7 +147,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
                     $"the copy of {disk.Target} has failed, or the guest has stopped. It still has its old disks. See 'spm status'.");
             }
             progress.Report(done / volumes.Count);
-            await Task.Delay(PollInterval, stop);
+            await Task.Delay(PollInterval, context.Clock, context.Stop);
         }
         await node.ImportAsync(new ImportDisksRequest(uuid, "pivot", volumes));
     }
@@ -161,7 +166,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         foreach (var (index, disk) in disks.Index())
         {
             var attached = await node.AttachAsync(volumes[disk.Target], new AttachRequest());
-            await disk.CopyAsync(attached.Uri, share => progress.Report((index + share) / disks.Count), stop);
+            await disk.CopyAsync(attached.Uri, share => progress.Report((index + share) / disks.Count), context.Stop);
             await node.DetachAsync(volumes[disk.Target]);
         }
         if (!before.SequenceEqual(Times()))
@@ -178,7 +183,7 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
         await node.ImportAsync(new ImportDisksRequest(uuid, "wait", new Dictionary<string, string>()));
         var (all, domain, stored) =
             (await node.AskAsync(new ListVolumesRequest()), await ReadAsync(), await Virsh.DefinitionAsync(guest.Uuid));
-        var others = await DiskCatalog.OtherDomainsAsync(Domains.CommandContext.Create(), node.Address);
+        var others = await DiskCatalog.OtherDomainsAsync(context, node.Address);
         var onHost = others.SelectMany(other => other.Volumes).Concat(all).ToList();
         List<ImportedDisk> imported = [];
         foreach (var copy in all.Where(volume => volume.Alias?.EndsWith(suffix, StringComparison.Ordinal) == true))
@@ -208,7 +213,10 @@ sealed partial class GuestImport(NodeClient node, DomainXml guest, CancellationT
     {
         var note = $"the unfinished copy {copy.Volume} is still in use. Repeat the command later to delete it";
         Notes.Remove(note);
-        await (mirrored is null ? Task.CompletedTask : Virsh.RunAsync("blockjob", uuid, mirrored.Target, "--abort"));
+        if (mirrored is not null)
+        {
+            await Virsh.RunAsync("blockjob", uuid, mirrored.Target, "--abort");
+        }
         try
         {
             await node.DetachAsync(copy.Volume);

@@ -83,7 +83,10 @@ sealed class ImageFetch(WorkflowContext context, string typed, string format, st
         return await WithProgressAsync(isCopied ? "unpacking" : "verifying", source.CanSeek ? source.Length : 0, async report =>
         {
             var reading = new Unpacking(source, name, checksum, report, stop) { IsVerified = typedChecksum is not null };
-            await (isCopied || checksum is null ? Task.CompletedTask : reading.VerifyAsync());
+            if (!isCopied && checksum is not null)
+            {
+                await reading.VerifyAsync();
+            }
             return isCopied ? await UnpackAsync(reading, path, Task.CompletedTask) : path;
         });
     }
