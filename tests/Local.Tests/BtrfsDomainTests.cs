@@ -66,7 +66,7 @@ public class BtrfsDomainTests(BtrfsDisk disk)
         Assert.Equal([path + "/mine"], Directory.EnumerateFileSystemEntries(path));
     }
 
-    static async Task RefusedAsync(string why, string path, string? device = null, bool wipe = false, string? homes = null) => Assert.Contains(
-        why, (await Assert.ThrowsAsync<Refusal>(() => BtrfsDomain.CreateAsync(path, new BtrfsDomain.Options(
-            Guid.NewGuid(), new StoreSettings(null, SpaceTags.Default, homes), device, wipe)))).Message, StringComparison.Ordinal);
+    static Task RefusedAsync(string why, string path, string? device = null, bool wipe = false, string? homes = null) =>
+        Refusals.RefusedAsync(why, () => BtrfsDomain.CreateAsync(
+            path, new BtrfsDomain.Options(Guid.NewGuid(), new StoreSettings(null, SpaceTags.Default, homes), device, wipe)));
 }

@@ -240,7 +240,7 @@ public class VolumeTests(BtrfsDisk disk)
         await pool.Pool.AskAsync(new DeleteVolumeRequest("c1"));
         using var stop = new CancellationTokenSource();
         var tending = pool.Store.TendAsync(stop.Token);
-        await UntilAsync(() => !Directory.EnumerateFileSystemEntries($"{pool.Path}/gone").Any());
+        await AsyncWait.UntilAsync(() => !Directory.EnumerateFileSystemEntries($"{pool.Path}/gone").Any());
         stop.Cancel();
         await tending;
     }
@@ -330,17 +330,8 @@ public class VolumeTests(BtrfsDisk disk)
         Assert.False(Directory.Exists(strange));
     }
 
-    static async Task RefusedAsync(string why, IPoolRequest request, OwnedPool pool) =>
-        Assert.Contains(why, (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(pool.Pool))).Message, StringComparison.Ordinal);
-
-    static async Task UntilAsync(Func<bool> holds)
-    {
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        while (!holds())
-        {
-            await Task.Delay(10, limit.Token);
-        }
-    }
+    static Task RefusedAsync(string why, IPoolRequest request, OwnedPool pool) =>
+        Refusals.RefusedAsync(why, () => request.AskAsync(pool.Pool));
 
     static Dictionary<string, string> Show(string subvolume) => Tool.Run("btrfs", "subvolume", "show", subvolume).Split('\n').Select(line => line.Split(':', 2)).Where(pair => pair.Length == 2)
         .DistinctBy(pair => pair[0].Trim()).ToDictionary(pair => pair[0].Trim(), pair => pair[1].Trim());

@@ -3,6 +3,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
+using static OvirtSpm.Tests.Shared.Refusals;
 
 namespace OvirtSpm.Block.Tests.Spm;
 
@@ -12,9 +13,6 @@ public sealed class DomainRulesTests
 
     static CreateVolumeRequest New(string alias, long bytes = Gib, string format = "cow") =>
         new($"{Guid.NewGuid()}", null, bytes, format, alias);
-
-    static async Task RefusedAsync(string words, Task asked) =>
-        Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => asked)).Message, StringComparison.Ordinal);
 
     [Fact]
     public async Task A_closed_domain_refuses_new_disks_and_serves_its_own()

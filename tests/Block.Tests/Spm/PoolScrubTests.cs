@@ -24,7 +24,7 @@ public sealed class PoolScrubTests
         lun.Poke(at, old);
 
         clock.Pass(TimeSpan.FromSeconds(1));
-        await UntilAsync(() => term.Counters.StaleWrites == 1);
+        await AsyncWait.UntilAsync(() => term.Counters.StaleWrites == 1);
 
         var read = await MetadataReader.ReadAsync([lun.Metadata]);
         Assert.All(read.Copies, one => Assert.IsType<CopyState.Current>(one.State));
@@ -133,13 +133,4 @@ public sealed class PoolScrubTests
 
     static Task<PoolResult> Extend(TestTerm term, string volume, long extents) =>
         term.Term.Worker.SubmitAsync($"extend {volume}", draft => draft.Extend(volume, extents)).WaitAsync(Patience);
-
-    static async Task UntilAsync(Func<bool> holds)
-    {
-        using var limit = new CancellationTokenSource(Patience);
-        while (!holds())
-        {
-            await Task.Delay(1, limit.Token);
-        }
-    }
 }

@@ -16,6 +16,10 @@ sealed record CliResult(string Command, int ExitCode, string Output, string Erro
     /// <summary>Refused or failed: exit code 1, nothing on stdout, and a sentence that names all of <paramref name="said"/>.</summary>
     public CliResult Refused(params string[] said) => Complains(1, said);
 
+    /// <summary>For a shell script, which may fail with any exit code and after other output.</summary>
+    public void Failed(params string[] said) =>
+        Assert.True(ExitCode != 0 && said.All(words => Error.Contains(words, StringComparison.Ordinal)), ToString());
+
     /// <summary>Wrong usage: exit code 2.</summary>
     public CliResult Misused(params string[] said) => Complains(2, said);
 

@@ -87,11 +87,7 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
 
     public async Task<string> DoAsync(string line) => (await TypeAsync($"set -e\n{line}")).Succeeded().Output.Trim();
 
-    public async Task RefusedAsync(string line, params string[] words)
-    {
-        var ended = await TypeAsync(line);
-        Assert.True(ended.ExitCode != 0 && words.All(word => ended.Error.Contains(word, StringComparison.Ordinal)), $"{ended}");
-    }
+    public async Task RefusedAsync(string line, params string[] words) => (await TypeAsync(line)).Failed(words);
 
     public Task UntilAsync(string what, string condition) =>
         NodeCluster.WaitAsync($"{Name}: {what}", async () => (await TypeAsync(condition)).ExitCode == 0);

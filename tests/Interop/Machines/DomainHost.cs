@@ -21,11 +21,7 @@ sealed class DomainHost(SimulatedMachine machine, string folder)
 
     public async Task<JsonElement> JsonAsync(string line) => (await TypeAsync(line)).Succeeded().Json;
 
-    public async Task RefusedAsync(string line, params string[] words)
-    {
-        var ended = await TypeAsync(line);
-        Assert.True(ended.ExitCode != 0 && words.All(word => ended.Error.Contains(word, StringComparison.Ordinal)), $"{ended}");
-    }
+    public async Task RefusedAsync(string line, params string[] words) => (await TypeAsync(line)).Failed(words);
 
     /// <param name="processes">Names of domains, or <c>gateway</c>.</param>
     public Task StartAsync(params string[] processes) => DoAsync(string.Join('\n', processes.Select(name =>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Tools.Demo;
+using static OvirtSpm.Tests.Shared.Refusals;
 
 namespace OvirtSpm.Interop.Nodes;
 
@@ -158,12 +159,5 @@ public sealed class NodeGuestTests
         await guest.FlushAsync();
         await disk.DisposeAsync();
         await qemu.QuitAsync(TestContext.Current.CancellationToken);
-    }
-
-    static async Task RefusedAsync(RefusalCode code, string word, Func<Task> act)
-    {
-        var refusal = await Assert.ThrowsAsync<Refusal>(act);
-        Assert.Equal(code, refusal.Code);
-        Assert.Contains(word, refusal.Message, StringComparison.Ordinal);
     }
 }

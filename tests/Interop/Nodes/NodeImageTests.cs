@@ -3,6 +3,7 @@ using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Nbd;
+using static OvirtSpm.Tests.Shared.Refusals;
 
 namespace OvirtSpm.Interop.Nodes;
 
@@ -27,14 +28,14 @@ public sealed class NodeImageTests
         Assert.Equal(("internal", "internal", "leaf"), (await pool.RoleAsync(@base), await pool.RoleAsync(middle), await pool.RoleAsync(leaf)));
 
         // The layers below are others' to read: nobody writes them, and nothing is taken from under them.
-        await pool.RefusedAsync("is the parent of", () => pool.Host.ActivateAsync(@base, readOnly: false));
-        await pool.RefusedAsync("is the parent of", () => pool.Host.AskAsync(new DeleteVolumeRequest(middle)));
-        await pool.RefusedAsync("is the parent of", () => pool.Host.AskAsync(new VolumeChange.Resize(1L << 40) { Volume = middle }));
-        await pool.RefusedAsync("no parent", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = @base }));
+        await RefusedAsync("is the parent of", () => pool.Host.ActivateAsync(@base, readOnly: false));
+        await RefusedAsync("is the parent of", () => pool.Host.AskAsync(new DeleteVolumeRequest(middle)));
+        await RefusedAsync("is the parent of", () => pool.Host.AskAsync(new VolumeChange.Resize(1L << 40) { Volume = middle }));
+        await RefusedAsync("no parent", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = @base }));
         await pool.Host.ActivateAsync(leaf, readOnly: false);
         Assert.Equal(3, (await pool.Host.StatusAsync()).Active.Count);
-        await pool.RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = middle }));
-        await pool.RefusedAsync("is a parent of", () => pool.Host.DeactivateAsync(@base));
+        await RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = middle }));
+        await RefusedAsync("is a parent of", () => pool.Host.DeactivateAsync(@base));
         await pool.Host.DeactivateAsync(leaf);
         Assert.Empty((await pool.Host.StatusAsync()).Active);
 
@@ -66,11 +67,11 @@ public sealed class NodeImageTests
         await pool.ReadAsync(leaf, whole);
 
         await pool.Host.AskAsync(new VolumeChange.Set(Legality: "illegal") { Volume = leaf });
-        await pool.RefusedAsync("marks it Illegal", () => pool.Host.ActivateAsync(leaf, readOnly: false));
-        await pool.RefusedAsync("marks it Illegal", () => pool.Host.AskAsync(new VolumeChange.Collapse { Volume = leaf }));
+        await RefusedAsync("marks it Illegal", () => pool.Host.ActivateAsync(leaf, readOnly: false));
+        await RefusedAsync("marks it Illegal", () => pool.Host.AskAsync(new VolumeChange.Collapse { Volume = leaf }));
         var legal = await pool.Host.AskAsync(new VolumeChange.Set(Legality: "legal") { ExpectedGeneration = 0, Volume = leaf });
         Assert.Equal(("legal", 1, "ready"), (legal.Legality, legal.Generation!.Value, legal.State));
-        await pool.RefusedAsync("has generation 1, not 0", () => pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 0, Volume = leaf }));
+        await RefusedAsync("has generation 1, not 0", () => pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 0, Volume = leaf }));
 
         var collapsed = await pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 1, Volume = leaf });
         Assert.Equal((@base, "leaf", "ready"), (collapsed.Volume, collapsed.Role, collapsed.State));
@@ -86,11 +87,11 @@ public sealed class NodeImageTests
         var golden = await pool.CreateAsync();
         await pool.WriteAsync(golden, "write -P 7 0 64M", "write -P 8 200M 64k");
         var refusedWhileWritten = await pool.Host.ActivateAsync(golden, readOnly: false);
-        await pool.RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.MakeTemplate { Volume = golden }));
-        await pool.RefusedAsync("is active on", () => pool.CreateAsync(parent: golden));
+        await RefusedAsync("is active on", () => pool.Host.AskAsync(new VolumeChange.MakeTemplate { Volume = golden }));
+        await RefusedAsync("is active on", () => pool.CreateAsync(parent: golden));
         await pool.Host.DeactivateAsync(refusedWhileWritten.Volume);
         Assert.Equal("template", (await pool.Host.AskAsync(new VolumeChange.MakeTemplate { Volume = golden })).Role);
-        await pool.RefusedAsync("template", () => pool.Host.ActivateAsync(golden, readOnly: false));
+        await RefusedAsync("template", () => pool.Host.ActivateAsync(golden, readOnly: false));
 
         var disks = new[] { await pool.CreateAsync(parent: golden), await pool.CreateAsync(parent: golden) };
         var images = await Task.WhenAll(disks.Append(golden).Select(async disk => (await pool.Host.AskAsync(new GetVolumeRequest(disk))).Image));
@@ -98,8 +99,8 @@ public sealed class NodeImageTests
         await pool.WriteAsync(disks[0], "write -P 9 0 1M");
         await pool.ReadAsync(disks[0], "read -P 9 0 1M", "read -P 7 1M 63M", "read -P 8 200M 64k");
         await pool.ReadAsync(disks[1], "read -P 7 0 64M");
-        await pool.RefusedAsync("is a template", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = disks[0] }));
-        await pool.RefusedAsync("is the parent of", () => pool.Host.AskAsync(new DeleteVolumeRequest(golden)));
+        await RefusedAsync("is a template", () => pool.Host.AskAsync(new VolumeChange.Merge { Volume = disks[0] }));
+        await RefusedAsync("is the parent of", () => pool.Host.AskAsync(new DeleteVolumeRequest(golden)));
 
         foreach (var format in new[] { "cow", "raw" })
         {
@@ -137,7 +138,7 @@ public sealed class NodeImageTests
         await pool.ReadAsync(disk, "read -P 5 0 150M");
         Assert.Equal(reduced.AllocatedBytes, (await pool.Host.AskAsync(new VolumeChange.Reduce { Volume = disk })).AllocatedBytes);
         Assert.Equal("büro", (await pool.Host.AskAsync(new VolumeChange.Rename("büro") { Volume = disk })).Alias);
-        await pool.RefusedAsync("cannot be shrunk", () => pool.Host.AskAsync(new VolumeChange.Resize(1 * Mib) { Volume = "büro" }));
+        await RefusedAsync("cannot be shrunk", () => pool.Host.AskAsync(new VolumeChange.Resize(1 * Mib) { Volume = "büro" }));
         await pool.CheckAsync();
     }
 
@@ -190,9 +191,6 @@ public sealed class NodeImageTests
             await Host.DeactivateAsync(volume);
             return header;
         }
-
-        public async Task RefusedAsync(string why, Func<Task> act) =>
-            Assert.Contains(why, (await Assert.ThrowsAsync<Refusal>(act)).Message, StringComparison.Ordinal);
 
         public async Task CheckAsync()
         {

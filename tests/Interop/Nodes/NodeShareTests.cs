@@ -2,6 +2,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Demo;
 using OvirtSpm.Interop.Guest;
 using OvirtSpm.Interop.Nbd;
+using static OvirtSpm.Tests.Shared.Refusals;
 
 namespace OvirtSpm.Interop.Nodes;
 
@@ -125,6 +126,4 @@ public sealed class NodeShareTests
         var outcome = await cluster.SpmAsync(arguments);
         Assert.True(outcome.ExitCode == 0, outcome.Errors);
     }
-
-    static async Task RefusedAsync(string why, Func<Task> ask) => Assert.Contains(why, (await Assert.ThrowsAsync<Refusal>(ask)).Message, StringComparison.Ordinal);
 }

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Tests.Linux;
+using OvirtSpm.Linux.Tests;
 using OvirtSpm.Storage.Btrfs;
 using OvirtSpm.Storage.Local;
 using OvirtSpm.Tests.Doubles;

@@ -1,4 +1,4 @@
-using OvirtSpm.SpmNode.Tests.Linux;
+using OvirtSpm.Linux.Tests;
 using OvirtSpm.Storage.Local.Kernel;
 using OvirtSpm.Tests.Doubles;
 

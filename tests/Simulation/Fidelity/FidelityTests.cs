@@ -5,7 +5,7 @@ namespace OvirtSpm.Simulation.Fidelity;
 /// <summary>What the code above the device relies on holds on the simulated device and on real ones: one contract, run on each.</summary>
 /// <remarks>
 /// What the simulation does beyond it (a write that lands after its time-out, torn groups of sectors, a path that is cut) cannot be asked
-/// of a real device on demand. The locks of R7 are the kernel's: tests/SpmNode.Tests/Linux/RangeLockTests.cs.
+/// of a real device on demand. The locks of R7 are the kernel's: tests/Linux.Tests/RangeLockTests.cs.
 /// </remarks>
 [Trait("suite", "local")]
 public class FidelityTests

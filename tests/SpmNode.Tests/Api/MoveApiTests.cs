@@ -222,7 +222,7 @@ public sealed class MoveApiTests
         // Both say what they do meanwhile.
         Assert.Equal(("move", "departure"), (pools.There.Tasks.List()[0].Kind, pools.Here.Tasks.List()[0].Kind));
         await stop.CancelAsync();
-        await UntilAsync(() => pools.There.Tasks.List()[0].State == "cancelling");
+        await AsyncWait.UntilAsync(() => pools.There.Tasks.List()[0].State == "cancelling");
         goOn.SetResult();
         await Assert.ThrowsAsync<OperationCanceledException>(() => moving.WaitAsync(Patience, Stop));
         Assert.Equal(("cancelled", "cancelled"), (pools.There.Tasks.List()[0].State, pools.Here.Tasks.List()[0].State));
@@ -278,17 +278,8 @@ public sealed class MoveApiTests
     /// <summary>It has looked, and waits for the next time.</summary>
     static async Task PassAsync(ManualClock clock, TimeSpan time)
     {
-        await UntilAsync(() => clock.Timers > 0);
+        await AsyncWait.UntilAsync(() => clock.Timers > 0);
         clock.Pass(time);
-    }
-
-    static async Task UntilAsync(Func<bool> holds)
-    {
-        using var limit = new CancellationTokenSource(Patience);
-        while (!holds())
-        {
-            await Task.Delay(1, limit.Token);
-        }
     }
 
     sealed class TwoPools : IAsyncDisposable

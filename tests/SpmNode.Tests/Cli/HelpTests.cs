@@ -14,7 +14,7 @@ public sealed class HelpTests
     {
         var parsed = root.Parse(example.Split(' ')[1..]);
         Assert.Empty(parsed.Errors);
-        var help = HelpText.Of(root, new(UsageErrors.NameOf(parsed.CommandResult), parsed.CommandResult.Command));
+        var help = HelpText.Of(root, new(Verb.NameOf(parsed.CommandResult), parsed.CommandResult.Command));
         Assert.Contains(example, help["Examples"].Select(line => line.Term));
     });
 

@@ -57,7 +57,7 @@ sealed class ThreeLuns(MemoryLun[] luns)
     public async Task RefusedAsync(IPoolRequest request, string words)
     {
         var before = Group.Seqno;
-        Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => request.AskAsync(Pool))).Message, StringComparison.Ordinal);
+        await Refusals.RefusedAsync(words, () => request.AskAsync(Pool));
         Assert.Equal(before, Group.Seqno);
     }
 

@@ -38,7 +38,7 @@ public sealed class DiskSessionTests
         await LooksAsync(clock);
         Volatile.Write(ref holds, false);
         clock.Pass(TimeSpan.FromSeconds(1));
-        await UntilAsync(async () =>
+        await AsyncWait.UntilAsync(async () =>
             await Record.ExceptionAsync(() => session.UseAsync<bool>(_ => throw new IOException("still open")))
                 is Refusal { Code: RefusalCode.NotLeader });
         // Closed, and not ended while somebody has the disk.
@@ -67,14 +67,5 @@ public sealed class DiskSessionTests
     }
 
     /// <summary>It has looked, and waits for the next time.</summary>
-    static Task LooksAsync(ManualClock clock) => UntilAsync(() => Task.FromResult(clock.Timers > 0));
-
-    static async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        using var limit = new CancellationTokenSource(Patience);
-        while (!await holds())
-        {
-            await Task.Delay(1, limit.Token);
-        }
-    }
+    static Task LooksAsync(ManualClock clock) => AsyncWait.UntilAsync(() => Task.FromResult(clock.Timers > 0));
 }

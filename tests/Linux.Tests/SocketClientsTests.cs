@@ -1,0 +1,55 @@
+using OvirtSpm.DataPath;
+using OvirtSpm.Linux;
+using OvirtSpm.Tests.Doubles;
+using OvirtSpm.Tests.Doubles.Activation;
+using OvirtSpm.VolumeOps.Devices;
+
+namespace OvirtSpm.Linux.Tests;
+
+/// Who has a volume open: asked before it is taken away.
+public sealed class SocketClientsTests
+{
+    static readonly string Self = $"process {Environment.ProcessId} (";
+
+    /// An idle guest connects again only with its next request.
+    [Fact]
+    public async Task A_program_has_the_disk_until_it_closes_it_whatever_its_node_does_meanwhile()
+    {
+        using var scratch = new ScratchFile(0);
+        var path = scratch.Beside("s");
+        var server = new UnixVolumeServer { KeepsClients = true };
+        var life = server.Serve(path, Export());
+        Assert.Empty(await life.UsersAsync(TimeSpan.Zero));
+        using (var guest = new NbdClient(path))
+        {
+            await guest.HelloAsync();
+            Assert.StartsWith(Self, Assert.Single(await life.UsersAsync(TimeSpan.Zero)), StringComparison.Ordinal);
+            await life.DisposeAsync();
+        }
+
+        await using var next = server.Serve(path, Export());
+        Assert.StartsWith(Self, Assert.Single(await next.UsersAsync(TimeSpan.Zero)), StringComparison.Ordinal);
+        using (var again = new NbdClient(path))
+        {
+            await again.HelloAsync();
+            Assert.Single(await next.UsersAsync(TimeSpan.Zero));
+        }
+        Assert.Empty(await next.UsersAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal(["lun", "s"], Directory.GetFileSystemEntries(Path.GetDirectoryName(path)!).Select(Path.GetFileName).Order());
+    }
+
+    [Fact]
+    public void A_process_of_a_former_life_that_has_ended_has_nothing_open()
+    {
+        using var scratch = new ScratchFile(0);
+        // This process' id, and another start.
+        File.WriteAllLines(scratch.Beside("s.clients"), [$"{Environment.ProcessId} 1", "rubbish"]);
+        Assert.Empty(new SocketClients(scratch.Beside("s")).Describe([]));
+    }
+
+    static VolumeExport Export()
+    {
+        var device = new MemoryDevice(1 << 20);
+        return new VolumeExport(new VolumeExportOptions("v", 1 << 20), new SegmentTable([new VolumeSegment(device, 0, 1 << 20)], 1, 1), 512, new ScriptedGrowth(), TimeProvider.System);
+    }
+}
