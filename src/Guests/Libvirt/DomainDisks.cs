@@ -82,7 +82,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     {
         var top = TopOf(disk, all) ?? throw Refusal.NotFound(
             $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; it may have been deleted. "
-            + $"Remove it with 'virsh detach-disk {Shell.Word(domain.Name)} {Shell.Word(disk.Xml.Target)} --config'.");
+            + $"Remove it with 'virsh detach-disk {Shell.Word(domain.Name)} {Shell.Word(disk.Xml.Target)} --config', "
+            + "and attach it again if 'spm disk list' still shows it.");
         var (chain, disks) = (GuestDisk.Chain(top, all), DiskMap.Of(all));
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
             id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top) || chain.Any(one => one.Uuid == id));

@@ -112,6 +112,38 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
     }
 
+    /// <summary>Release 1.1.0 named a disk that had a branch by its top volume, which the next revert or merge deletes.</summary>
+    public async Task ReplaceFormerPathsAsync()
+    {
+        var definitions = LibvirtFiles.In("/etc/libvirt/qemu", "*.xml");
+        if (definitions is [])
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        var map = DiskMap.Of(all);
+        foreach (var domain in definitions.Where(domain => FormerPathsOf(domain).Any()))
+        {
+            var stored = await Virsh.DefinitionAsync(domain.Uuid);
+            foreach (var (disk, top) in FormerPathsOf(stored))
+            {
+                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: false, name: null), keepsOptions: true));
+            }
+        }
+
+        IEnumerable<(PoolDisk Disk, VolumeInfo Top)> FormerPathsOf(DomainXml domain)
+        {
+            foreach (var disk in poolDisks.Of(domain).Where(disk => disk is { Above: 0, Xml.ReadOnly: false }))
+            {
+                if (disk.Names is [(var id, true)] && all.Any(volume => volume.Uuid == id)
+                    && DomainDisks.TopOf(disk, all) is { } top && map.PartOf(top) == DiskPart.Top && map.AddressOf(top) != id)
+                {
+                    yield return (disk, top);
+                }
+            }
+        }
+    }
+
     /// <summary>A writable disk's element for its present chain, with the same options and the same data path.</summary>
     public XElement Current(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {

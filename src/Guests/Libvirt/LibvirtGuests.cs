@@ -168,6 +168,7 @@ sealed partial class LibvirtGuests(
         Dictionary<string, (Task Check, object? Seen)> checks = [];
         stop.Register(host.Links.Stop);
         var publishing = Task.CompletedTask;
+        var hasReplacedFormerPaths = false;
         for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
         {
             if (!disks.IsReady)
@@ -188,14 +189,25 @@ sealed partial class LibvirtGuests(
             });
             if (publishing.IsCompleted)
             {
-                publishing = TryAsync(File.Exists(PoolDefinition) ? PublishAsync : InspectAsync, PublishEvery);
+                publishing = TryAsync(KeepPathsAsync, PublishEvery);
             }
         }
 
-        Task InspectAsync()
+        async Task KeepPathsAsync()
         {
-            host.Links.Inspect();
-            return Task.CompletedTask;
+            if (File.Exists(PoolDefinition))
+            {
+                await PublishAsync();
+            }
+            else
+            {
+                host.Links.Inspect();
+            }
+            if (!hasReplacedFormerPaths && Environment.IsPrivilegedProcess)
+            {
+                await editor.ReplaceFormerPathsAsync();
+                hasReplacedFormerPaths = true;
+            }
         }
 
         async Task TryAsync(Func<Task> step, TimeSpan rest)
