@@ -19,8 +19,7 @@ sealed record AttachOrder(Guid Disk, string Guest, bool ReadOnly, bool Incoming)
 /// <summary>Attaches and detaches disks for VM managers. Both operations can safely be repeated after an interruption.</summary>
 sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList list)
 {
-    /// <summary>Part of every refusal with the reason <see cref="AttachRequest.HostSilent"/>.</summary>
-    public const string AwaitsFencing = "If that host is off or unreachable, a later attempt gets it fenced, which frees the disk";
+    const string AwaitsFencing = "If that host is off or unreachable, a later attempt gets it fenced, which frees the disk";
 
     /// <summary>The task of a guest that has just exited is settled within 9 s.</summary>
     static readonly TimeSpan TaskTimeout = TimeSpan.FromSeconds(15), PhaseTimeout = TimeSpan.FromSeconds(1);

@@ -47,6 +47,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     public async Task<DefinitionReply> StartAsync(string guest)
     {
         var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;
+        var began = DateTime.UtcNow;
         try
         {
             if (!folder.HasProcess(defined.Name))
@@ -55,11 +56,10 @@ sealed class GuestDefinitions : IGuestDefinitions
                 defined = runs.NotesOf(defined.Uuid).AddTo(defined);
             }
         }
-        catch (Refusal refused) when (refused.Message.Split("spm: ", 2) is [_, var fromHook])
+        catch (Refusal) when (RefusedStart.Find(defined.Uuid, began) is { } refusal)
         {
-            // libvirt passes on only the text of the hook's refusal.
-            throw Refusal.Conflict($"guest '{defined.Name}' was not started: {fromHook}").Because(
-                fromHook.Contains(AttachmentService.AwaitsFencing, StringComparison.Ordinal) ? AttachRequest.HostSilent : null);
+            throw Refusal.Conflict($"guest '{defined.Name}' was not started: {refusal.Error}")
+                .Because(refusal.Reason == AttachRequest.HostSilent ? refusal.Reason : null);
         }
         return defined with { State = DefinitionReply.Running, Host = host.Membership.Identity.Name };
     }

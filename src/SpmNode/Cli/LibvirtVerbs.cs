@@ -60,6 +60,11 @@ static class LibvirtVerbs
                 // Avoid exit code 2, from which the hook script concludes that spm is too old to have this command.
                 throw Refusal.Conflict(invalid.Message);
             }
+            catch (Refusal refused) when (operation == "prepare")
+            {
+                RefusedStart.Record(DomainXml.Parse(xml).Uuid, refused);
+                throw;
+            }
         });
         return command.In(DomainScope.None);
     }
