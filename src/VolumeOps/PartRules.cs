@@ -1,7 +1,7 @@
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>Decides which requests may reach a guest record, a template or a protected disk.</summary>
-/// <remarks>Each rule is an allow list, so that a new kind of request is refused until somebody has considered it.</remarks>
+/// <remarks>Each rule is an allow list, so that a new kind of request is refused until it has been added here.</remarks>
 static class PartRules
 {
     public const string IsTemplate = "VDI_IS_TEMPLATE";

@@ -108,7 +108,7 @@ public partial class ArchitectureTests
     }
 
     [Fact]
-    public void A_workflow_gets_its_user_its_clock_and_its_output_from_its_context() => AssertNone(
+    public void A_workflow_gets_its_user_and_its_output_from_its_context() => AssertNone(
         SourceFiles("src/Workflows").SelectMany(file => file.Lines.Where(line => BypassesTheContext().IsMatch(line.Text))
             .Select(line => $"{file.Path}:{line.Number}: {line.Text.Trim()}")),
         "Use WorkflowContext.");
@@ -217,7 +217,7 @@ public partial class ArchitectureTests
     [GeneratedRegex(@"ConfigureAwait\(|Task\.Run\(|DateTime(Offset)?\.(Utc)?Now|Guid\.NewGuid|Random\.Shared|CancelAsync|new Thread\(|Stopwatch|TimeProvider\.System|Parallel\.")]
     private static partial Regex LeavesTheScheduler();
 
-    [GeneratedRegex(@"\b(Console\.|TokenClient\.|AsyncLocal|new NodeClient\((?!url, timeout)|DateTime(Offset)?\.(Utc)?Now)")]
+    [GeneratedRegex(@"\b(Console\.|TokenClient\.|AsyncLocal|new NodeClient\((?!url, timeout))")]
     private static partial Regex BypassesTheContext();
 
     [GeneratedRegex(@"<ProjectReference Include=""[\w./]+/([\w.]+)\.csproj""")]

@@ -31,7 +31,10 @@ sealed class TestNode : INodeService
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         listener.Listen();
         Url = $"http://{listener.LocalEndPoint}";
-        server = ApiServer.Build(listener, this, settings: new ApiServerOptions());
+        server = ApiServer.Build(listener, this, settings: new ApiServerOptions
+        {
+            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])),
+        });
     }
 
     public string Url { get; }

@@ -27,7 +27,9 @@ public sealed class VolumeHeaderTests
     [InlineData($"nbd+unix:///{Parent}?socket=/run/spm/{Parent}.sock")]
     [InlineData($"/dev/{Image}/{Parent}")]
     [InlineData("/dev/mapper/aaaaaaaa--bbbb--4ccc--8ddd--eeeeeeeeeeee-11111111--2222--4333--8444--555555555555-spm")]
-    [InlineData($$$"""json:{"backing": {"driver": "raw", "file": {"driver": "host_device", "filename": "/dev/{{{Image}}}/{{{Parent}}}"}}, "driver": "qcow2", "file": {"server.path": "/s", "driver": "nbd", "export": "{{{Parent}}}", "server.type": "unix"}}""")]
+    [InlineData("""json:{"backing": {"driver": "raw", "file": {"driver": "host_device", """
+        + $$$""" "filename": "/dev/{{{Image}}}/{{{Parent}}}"}}, "driver": "qcow2", """
+        + $$$""" "file": {"server.path": "/s", "driver": "nbd", "export": "{{{Parent}}}", "server.type": "unix"}}""")]
     [InlineData($"/mnt/nas/{Image}/images/{Image}/{Parent}")]
     public async Task A_parent_has_the_name_that_this_program_oVirt_or_a_live_job_gives_it(string name)
     {

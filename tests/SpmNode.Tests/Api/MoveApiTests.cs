@@ -224,7 +224,7 @@ public sealed class MoveApiTests
         await stop.CancelAsync();
         await AsyncWait.UntilAsync(() => pools.There.Tasks.List()[0].State == "cancelling");
         goOn.SetResult();
-        await Assert.ThrowsAsync<OperationCanceledException>(() => moving.WaitAsync(Patience, Stop));
+        await Assert.ThrowsAsync<WorkCancelledException>(() => moving.WaitAsync(Patience, Stop));
         Assert.Equal(("cancelled", "cancelled"), (pools.There.Tasks.List()[0].State, pools.Here.Tasks.List()[0].State));
         await pools.CheckStayedAsync();
     }

@@ -64,7 +64,7 @@ public sealed class TaskApiTests
                 stop.Cancel();
             }
         });
-        await Assert.ThrowsAsync<OperationCanceledException>(() => client.AskAsync(copy, seen, stop.Token));
+        await Assert.ThrowsAsync<WorkCancelledException>(() => client.AskAsync(copy, seen, stop.Token));
         Assert.Equal("cancelled", Assert.Single(tasks.List()).State);
     }
 

@@ -1,0 +1,33 @@
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Workflows.Tests.Disks;
+
+public sealed class DiskServiceTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_late_repetition_of_a_change_of_protection_does_not_undo_the_next_one(bool on)
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        using var client = new NodeClient(node.Url);
+        await client.BeginAsync(new ProtectDiskRequest(!on) { Disk = "db" });
+        var request = new ProtectDiskRequest(on) { Disk = "db", Request = DiskSteps.NewId() };
+        await client.BeginAsync(request);
+        await client.BeginAsync(new ProtectDiskRequest(!on) { Disk = "db" });
+
+        Assert.Equal("done", (await client.BeginAsync(request)).State);
+
+        Assert.Equal(!on, (await node.AskAsync(new GetVolumeRequest("db"))).Protected == true);
+    }
+
+    [Fact]
+    public async Task An_unknown_disk_is_reported_in_the_terms_of_disks()
+    {
+        await using var node = await TestNode.StartAsync();
+        using var client = new NodeClient(node.Url);
+
+        Assert.Contains("'spm disk list'", (await Assert.ThrowsAsync<Refusal>(() => DiskCatalog.FindAsync(client, "db"))).Message);
+    }
+}
