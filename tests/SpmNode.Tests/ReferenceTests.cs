@@ -3,9 +3,9 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests;

@@ -1,11 +1,11 @@
 using System.Net.Security;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Mesh;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Auth;

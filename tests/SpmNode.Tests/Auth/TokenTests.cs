@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Node.Auth;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Auth;

@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Manual;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.SpmNode.Tests.Surface;
 using OvirtSpm.SpmNode.Tests.Web;
 using OvirtSpm.Tests.Doubles;

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Terminal;
 using OvirtSpm.Tests.Doubles;
 

@@ -4,11 +4,11 @@ using System.Net.Http.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Startup;
-using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;
 

@@ -5,9 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;
 

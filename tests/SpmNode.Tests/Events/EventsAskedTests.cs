@@ -1,8 +1,8 @@
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Events;
 using OvirtSpm.SpmNode.Cli;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Node.Hosting;

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Guests;
 using OvirtSpm.SpmNode.Tests.Events;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Mesh;
-using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;
 

@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Net.Security;
 using System.Net.Sockets;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Mesh;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;

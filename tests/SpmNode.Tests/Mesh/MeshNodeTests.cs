@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Mesh;
-using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Mesh;
 

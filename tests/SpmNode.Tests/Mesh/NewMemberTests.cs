@@ -1,9 +1,9 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Composition;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Tests.Doubles;
 

@@ -13,8 +13,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.OpenApi;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Tests.Api;
 using ProducesDefaultResponseTypeAttribute = Microsoft.AspNetCore.Mvc.ProducesDefaultResponseTypeAttribute;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;

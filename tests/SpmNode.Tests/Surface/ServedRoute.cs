@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http.Metadata;
 using Microsoft.AspNetCore.Routing;
 using OvirtSpm.Api.Http;
-using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Api.Tests;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 

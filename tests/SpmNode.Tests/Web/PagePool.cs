@@ -1,6 +1,6 @@
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Tests.Api;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 

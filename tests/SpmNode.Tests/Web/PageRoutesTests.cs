@@ -1,5 +1,5 @@
 using System.Net;
-using OvirtSpm.SpmNode.Tests.Api;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.SpmNode.Tests.Auth;
 
 namespace OvirtSpm.SpmNode.Tests.Web;

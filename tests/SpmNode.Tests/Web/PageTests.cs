@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
-using OvirtSpm.SpmNode.Tests.Api;
 using OvirtSpm.SpmNode.Tests.Auth;
 using static Microsoft.Playwright.Assertions;
 

@@ -1,0 +1,38 @@
+using System.Text.Json.Nodes;
+using OvirtSpm.Api.Http;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Tests;
+
+/// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions
+{
+    static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
+
+    public Task<IReadOnlyList<DefinitionReply>> ListAsync() => Task.FromResult<IReadOnlyList<DefinitionReply>>([registered]);
+
+    public Task<DefinitionReply> StartAsync(string guest) => Task.FromResult(registered);
+
+    public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply(registered));
+
+    public Task<AttachmentReply> AttachAsync(string disk, AttachRequest request) => GetAsync(disk);
+
+    public Task<AttachmentReply> GetAsync(string disk) => Task.FromResult(
+        new AttachmentReply(disk, "v", "writer", "qcow2", 1, "/p", "/p", new JsonObject { ["driver"] = "file" }, "file"));
+
+    public Task<AttachmentReply> DetachAsync(string disk) => GetAsync(disk);
+
+    public Task<PeerReply> AnswerAsync(PeerStep step) => Task.FromResult(new PeerReply());
+
+    public Task<LibvirtReply> HookAsync(LibvirtHookRequest request) => PublishAsync();
+
+    public Task<PlugDiskReply> PlugAsync(PlugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", true));
+
+    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => Task.FromResult(new PlugDiskReply(request.Domain, "vdb", false));
+
+    public Task<LibvirtReply> ImportAsync(ImportDisksRequest request) => PublishAsync();
+
+    public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) => PublishAsync();
+
+    public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));
+}
