@@ -22,12 +22,15 @@ const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-dig
 const day = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });
 const dayOfYear = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', year: 'numeric' });
 
-export function time(when) {
-  const date = new Date(when);
-  if (Number.isNaN(date.getTime())) return '';
-  if (Math.abs(Date.now() - date) > 180 * 86400 * 1000) return dayOfYear.format(date);
-  return date.toDateString() === new Date().toDateString() ? clock.format(date) : `${day.format(date)}, ${clock.format(date).slice(0, 5)}`;
+export function date(when) {
+  const moment = new Date(when);
+  if (Number.isNaN(moment.getTime())) return '';
+  if (Math.abs(Date.now() - moment) > 180 * 86400 * 1000) return dayOfYear.format(moment);
+  return `${day.format(moment)}, ${clock.format(moment).slice(0, 5)}`;
 }
+
+// Omits today's date.
+export const time = (when) => (new Date(when).toDateString() === new Date().toDateString() ? clock.format(new Date(when)) : date(when));
 
 // Abbreviates a list of names, as in "a, b and 48 others".
 export function names(list, most = 2) {

@@ -37,7 +37,9 @@ async function read() {
 
 function watchedRow([key, guest]) {
   const { state = 'running', level } = standing(guest) ?? {};
-  return { key, name: guest.name, state, level, host: guest.host, disks: guest.disks.map((disk) => volumeName(disk.volume)) };
+  // During a merge, the guest also writes to a snapshot.
+  const disks = guest.disks.filter((disk) => pool.volumes.has(disk.volume)).map((disk) => volumeName(disk.volume));
+  return { key, name: guest.name, state, level, host: guest.host, disks };
 }
 
 function stoppedRow({ volume, name, state, host, disks }) {

@@ -1,7 +1,7 @@
 // The dialogs of the operations on disks and snapshots.
 import { confirm } from './ask.js';
 import { otherDomains } from './domains.js';
-import { many, size, time } from './format.js';
+import { date, many, size } from './format.js';
 import { ask, Refused } from './node.js';
 import { pool } from './pool.js';
 
@@ -111,7 +111,7 @@ function requireName(disk, typed) {
 export function revert({ disk, name, taken }) {
   confirm({
     title: `Revert ${disk.name} to ${name}?`,
-    text: `Everything that was written after ${taken ? time(taken * 1000) : 'this snapshot'} is lost, and so are newer snapshots. `
+    text: `Everything that was written after ${taken ? date(taken * 1000) : 'this snapshot'} is lost, and so are newer snapshots. `
       + `${disk.on.length ? 'Stop its guest first. ' : ''}Type the disk's name to confirm.`,
     yes: 'Revert disk',
     danger: true,

@@ -1,7 +1,7 @@
 // The smaller parts of the page.
 import { bar, find, list, make, say } from './dom.js';
 import { many, size, span, time } from './format.js';
-import { fillsUp, leader, pool, standing, verdict } from './pool.js';
+import { fillsUp, leader, mayFill, pool, standing, verdict } from './pool.js';
 
 const words = { bad: 'Urgent', care: 'Warning', note: 'Note' };
 
@@ -63,6 +63,12 @@ export function drawGuests() {
   });
 }
 
+function whenFull(space) {
+  if (space.freeBytes === 0) return 'now';
+  if (!space.secondsToFull) return 'not at this rate';
+  return mayFill(space) ? `in ${span(space.secondsToFull)}` : 'not with these disks';
+}
+
 export function drawSpace() {
   const space = pool.space;
   find('space-part').hidden = !space;
@@ -77,7 +83,7 @@ export function drawSpace() {
   bar(used, 1 - space.freeBytes / space.sizeBytes);
   bar(kept, Math.min(space.reserveBytes, space.freeBytes) / space.sizeBytes);
   const facts = [
-    ['Full', space.freeBytes === 0 ? 'now' : space.secondsToFull ? `in ${span(space.secondsToFull)}` : 'not at this rate', level],
+    ['Full', whenFull(space), level],
     ['Provisioned', `${size(space.promisedBytes)}, ${Math.round(100 * space.promisedBytes / space.sizeBytes)} %`, ''],
     ['Reserve', space.reserveBytes ? size(space.reserveBytes) : 'none', ''],
   ];

@@ -53,8 +53,11 @@ export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' |
 export const hasVolumes = (host) =>
   [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
+// Only its own disks fill a LUN, so their growth is harmless while all of them fit at their maximum.
+export const mayFill = (space) => pool.node.kind !== 'block' || space.level !== 'ample' || space.promisedBytes > space.sizeBytes;
+
 // The node warns only shortly before the pool is full, but adding storage can take days.
-export const fillsUp = (space) => space.secondsToFull < 7 * 86400;
+export const fillsUp = (space) => mayFill(space) && space.secondsToFull < 7 * 86400;
 
 const sentence = (text) => text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
 

@@ -1,6 +1,6 @@
 // The table of disks, each with its snapshots below it.
 import { buttons, find, list, make, say } from './dom.js';
-import { count, many, size, time } from './format.js';
+import { count, date, many, size } from './format.js';
 import { allocated, createDisk } from './jobs.js';
 import { buttonsOf, titleOf } from './menu.js';
 import { may, pool } from './pool.js';
@@ -80,13 +80,14 @@ export function show() {
 const used = (volume) => (volume.snapshots ?? []).reduce((sum, snapshot) => sum + snapshot.allocated, allocated(volume));
 
 function stateOf(volume) {
-  if (volume.disk) return { text: 'snapshot', more: volume.taken ? time(volume.taken * 1000) : '' };
+  if (volume.disk) return { text: 'snapshot', more: volume.taken ? date(volume.taken * 1000) : '' };
   const held = pool.disks.get(volume.uuid)?.held;
   if (volume.problems) return { rank: 0, text: volume.state ?? 'damaged', more: volume.problems.join('. '), level: 'bad' };
   if (held) return { rank: 1, text: `${many(held, 'write')} waiting for space`, more: place(volume), level: 'bad' };
-  if (volume.state) return { rank: 2, text: volume.state, more: '', level: 'care' };
+  if (volume.state) return { rank: 2, text: volume.state, more: place(volume), level: 'care' };
+  if (volume.role === 'template') return { rank: 5, text: 'template', more: '' };
   if (volume.on.length) return { rank: 3, text: 'in use', more: place(volume) };
-  return { rank: 4, text: volume.role === 'template' ? 'template' : 'not in use', more: '' };
+  return { rank: 4, text: 'not in use', more: '' };
 }
 
 const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '');
@@ -122,6 +123,6 @@ function draw(row, volume) {
 function drawBackup(cell, { backup, disk, role }) {
   cell.className = 'wide';
   if (!backup) return say(cell, disk || role ? '' : '–');
-  say(cell, backup.neverSucceeded ? 'none yet' : time(backup.since));
+  say(cell, backup.neverSucceeded ? 'none yet' : date(backup.since));
   if (Date.now() - new Date(backup.since) > backupOverdueMs) cell.classList.add('care');
 }
