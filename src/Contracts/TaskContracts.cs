@@ -19,6 +19,9 @@ public sealed record TaskReply(
     /// <summary>Set for a clone, compaction, move or drain that a node runs as a sequence of other tasks.</summary>
     public DiskTaskDetails? Details { get; init; }
 
+    /// <summary>The name of the volume that the task creates. The volume itself gets it only at the end.</summary>
+    public string? Name { get; init; }
+
     /// <summary>When the task started, by its node's clock. Null if that is not known, and from nodes before version 1.2.0.</summary>
     public DateTimeOffset? Started { get; init; }
 

@@ -9,5 +9,5 @@ public static class TaskList
 
     /// <summary>The name of the disk or snapshot that a task works on, or else its UUID.</summary>
     public static string SubjectOf(TaskReply task, VolumeNames names) =>
-        task.Deleted?.Alias ?? names.Find(task.Volume) ?? task.Result?.Alias ?? task.Volume;
+        task.Name ?? task.Deleted?.Alias ?? names.Find(task.Volume) ?? task.Result?.Alias ?? task.Volume;
 }

@@ -29,7 +29,9 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
             throw Refusal.Invalid($"request id {id} is in use by another request, a {running.Kind} of {running.Volume}. Use a new id.");
         }
         return board.Begin(id, request.Kind, request.Volume, request.WhyNotCancelled, (progress, stop) =>
-            request is ArrivalRequest asked ? ReceiveAsync(pool, asked, id, progress, stop) : request.WithId(id).AskAsync(pool, progress, stop));
+            request is ArrivalRequest asked
+                ? ReceiveAsync(pool, asked, id, progress, stop) : request.WithId(id).AskAsync(pool, progress, stop),
+            (request as CreateVolumeRequest)?.Alias);
     }
 
     async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
@@ -40,8 +42,9 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
             : pool.ReceiveVolumeAsync(source, asked.Volume, id, progress, stop));
     }
 
-    public TaskReply Begin(string id, string kind, string volume, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act) =>
-        board.Begin(id, kind, volume, null, act);
+    public TaskReply Begin(
+        string id, string kind, string volume, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act, string? name = null) =>
+        board.Begin(id, kind, volume, null, act, name);
 
     public TaskReply? Find(string id) => board.Find(id);
 

@@ -46,7 +46,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
         subjects.Add(upload, $"{request.SizeBytes} {RequestDigest.Of(request.Volume, null)}");
         return await BeginAsync(
             uploads, id, "upload", request.Volume.Volume, upload, upload.Opened,
-            (progress, stop) => pool.UploadVolumeAsync(request.Volume with { Request = id }, upload, progress, stop));
+            (progress, stop) => pool.UploadVolumeAsync(request.Volume with { Request = id }, upload, progress, stop), request.Volume.Alias);
     }
 
     public async Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null)
@@ -156,7 +156,8 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
 
     /// <summary>Starts a transfer, or joins the running one with the same id.</summary>
     async Task<TransferReply> BeginAsync<T>(
-        ConcurrentDictionary<string, T> open, string id, string kind, string volume, T mine, Task opened, Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act)
+        ConcurrentDictionary<string, T> open, string id, string kind, string volume, T mine, Task opened,
+        Func<IProgress<double>, CancellationToken, Task<VolumeReply>> act, string? name = null)
         where T : class
     {
         if (!open.ContainsKey(id) && uploads.Count + downloads.Count + departures.Count >= MaxOpen)
@@ -181,7 +182,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
                 {
                     open.TryRemove(new(id, mine));
                 }
-            });
+            }, name);
             if (begun.Kind != kind)
             {
                 open.TryRemove(new(id, mine));

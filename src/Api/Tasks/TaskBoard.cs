@@ -16,7 +16,10 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
     /// The work. On cancellation it must roll back and return promptly. Its result is a volume, or the reply to a deletion.
     /// </param>
     /// <param name="why">Why the task cannot be cancelled; null if it can.</param>
-    public TaskReply Begin<T>(string id, string kind, string volume, string? why, Func<IProgress<double>, CancellationToken, Task<T>> act) where T : class
+    /// <param name="name">The name of the volume that the task creates.</param>
+    public TaskReply Begin<T>(
+        string id, string kind, string volume, string? why, Func<IProgress<double>, CancellationToken, Task<T>> act, string? name = null)
+        where T : class
     {
         Entry entry;
         lock (gate)
@@ -25,7 +28,7 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
             {
                 return other.Status.Reply();
             }
-            entries[id] = entry = new Entry(this, new TaskStatus(id, kind, volume, why) { Started = clock.GetUtcNow() });
+            entries[id] = entry = new Entry(this, new TaskStatus(id, kind, volume, why) { Name = name, Started = clock.GetUtcNow() });
         }
         _ = RunAsync(entry, act);
         return Read(entry).Reply();

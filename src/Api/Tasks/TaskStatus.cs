@@ -14,6 +14,8 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public DeleteVolumeReply? Deleted { get; private init; }
 
+    public string? Name { get; init; }
+
     public DateTimeOffset? Started { get; init; }
 
     public DateTimeOffset? Ended { get; init; }
@@ -39,5 +41,5 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public TaskReply Reply() => new(
         Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && WhyNotCancelled is null, Error?.Message, Error?.Code.ToString(),
-        Result, Deleted, Reason: Error?.Reason) { Started = Started, Ended = Ended };
+        Result, Deleted, Reason: Error?.Reason) { Name = Name, Started = Started, Ended = Ended };
 }

@@ -42,7 +42,7 @@ static class PoolPicture
         var tasks = TaskList.InOrder(reports.SelectMany(report => report.Tasks)).DistinctBy(task => task.Task).ToList();
         return [.. tasks.Take(tasks.Count(task => !task.HasEnded) + ShownFinishedTasks).Select(task => new TaskRow(
             task.Task, task.Kind, TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel, task.Error,
-            task.Guest?.Waits ?? task.Details?.Waits, task.Started, task.Ended))];
+            task.Guest?.Waits ?? task.Details?.Waits, task.Started, task.Ended, task.Volume))];
     }
 
     /// <summary>The newest backup of each disk, whichever host made it.</summary>
@@ -102,7 +102,7 @@ sealed record DiskRow(long Allocated, long? Written, long? Held);
 
 sealed record TaskRow(
     string Id, string Kind, string Subject, string State, double Progress, bool CanCancel, string? Error, string? Waits,
-    DateTimeOffset? Started, DateTimeOffset? Ended);
+    DateTimeOffset? Started, DateTimeOffset? Ended, string Volume);
 
 sealed record BackupRow(DateTimeOffset Since, bool? NeverSucceeded)
 {

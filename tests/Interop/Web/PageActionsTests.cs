@@ -50,6 +50,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
             [("app", 1, 0, false), ("cloud", 1, 0, false), ("copy", 80, 0, false), ("sql", 1024, 1, false), ("web", 80, 1, true)],
             (await pool.SpmAsync<DiskInfoReply[]>("disk list"))
                 .Select(disk => (disk.Name, (int)(disk.SizeBytes >> 20), disk.Snapshots.Count, disk.Protected)));
+        Assert.Equal(["cloud"], (await pool.SpmAsync<TaskReply[]>("task list")).Where(one => one.Kind == "upload").Select(one => one.Name));
         Assert.NotNull((await pool.SpmAsync<VolumeReply>("volume info app")).Parent);
 
         await UseHostButtonsAsync(user, pool.Nodes[0], pool.Host);

@@ -245,6 +245,16 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [Fact]
+    public async Task A_disk_that_a_task_is_creating_has_its_name_and_no_problem()
+    {
+        pool.Volumes[8] = pool.Volumes[8] with { Alias = null, State = "initializing", Problems = ["its creation has not completed"] };
+        pool.Hosts[1].Tasks.Add(new("t", "upload", pool.Volumes[8].Volume, "running", 0.4, CanCancel: true) { Name = "cloud" });
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url);
+        await Expect(page.Locator("#volumes tbody tr").First).ToContainTextAsync("cloudbeing created–");
+    }
+
+    [Fact]
     public async Task A_disk_shows_its_newest_backup_and_a_failed_attempt_is_not_one()
     {
         BackupAgeReply Backup(int disk, int year) => new(BackedUpDisk.Of(pool.Volumes[disk]), new(year, 6, 15, 12, 0, 0, TimeSpan.Zero));

@@ -20,7 +20,7 @@ const parts = [
   [drawLatency, ['latency']],
   [drawHosts, ['you', 'hosts', 'volumes']],
   [drawTasks, ['tasks', 'you']],
-  [takeVolumes, ['you', 'volumes', 'guests', 'backups']],
+  [takeVolumes, ['you', 'volumes', 'guests', 'backups', 'tasks']],
   [show, ['disks']],
   [drawEvents, ['events']],
 ];

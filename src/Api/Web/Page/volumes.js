@@ -37,6 +37,8 @@ export function takeVolumes() {
   const guests = new Map([...pool.guests.values()].flatMap((guest) => guest.disks.map((disk) => [disk.volume, guest.name])));
   all = [...pool.volumes].map(([uuid, volume]) => {
     const one = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest: guests.get(uuid) ?? '' };
+    const task = volume.state === 'initializing' && pool.tasks.find((other) => other.volume === uuid && other.state === 'running');
+    if (task) Object.assign(one, { name: task.subject, state: 'being created', problems: null });
     one.backup = pool.backups.get(`${volume.image}/${volume.alias ?? ''}`);
     one.words = [one.name, uuid, one.guest, ...one.on, stateOf(one).text, ...one.snapshots.map((snapshot) => snapshot.name)]
       .join('\n').toLowerCase();

@@ -1,0 +1,32 @@
+using System.Diagnostics.Metrics;
+using OvirtSpm.Contracts;
+using OvirtSpm.Guests;
+
+namespace OvirtSpm.SpmNode.Tests.Web;
+
+public sealed class BackupAgesTests : IDisposable
+{
+    readonly string state = Directory.CreateTempSubdirectory("spm-ages-").FullName;
+    readonly Meter meter = new("backup ages");
+
+    public void Dispose()
+    {
+        meter.Dispose();
+        Directory.Delete(state, recursive: true);
+    }
+
+    [Theory]
+    [InlineData(false, false, true)]
+    [InlineData(false, true, null)]
+    [InlineData(true, false, null)]
+    public void An_attempt_is_not_a_backup_until_one_has_succeeded(bool first, bool second, bool? neverSucceeded)
+    {
+        var disk = new VolumeReply("v", "i", null, "leaf", "db", "cow", "sparse", 1, 2, 3, 1, "ready", [], []);
+        var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        Assert.Empty(ages.Ages);
+        ages.Record(new BackupReport([BackedUpDisk.Of(disk)], first), [disk]);
+        ages.Record(new BackupReport([BackedUpDisk.Of(disk)], second), [disk]);
+        Assert.Equal(neverSucceeded, Assert.Single(ages.Ages).NeverSucceeded);
+        Assert.Equal(ages.Ages, new BackupAges(state, Guid.Empty, meter, TimeProvider.System).Ages);
+    }
+}
