@@ -13,7 +13,7 @@ public sealed class MoverTests : IAsyncLifetime
 {
     static readonly string secret = new('A', 64);
 
-    readonly AccessTests.ScriptedCallers callers = new() { Caller = new(Role.Mover, "'move-1', through host id 2", HasToken: true) };
+    readonly ScriptedCallers callers = new() { Caller = new(Role.Mover, "'move-1', through host id 2", HasToken: true) };
     ServedPool pool = null!;
     TestTerm target = null!;
 

@@ -39,7 +39,7 @@ static partial class NodePage
             var (_, service, _, _) = NodeComposition.CreateNode(
                 new NodeServices(options, new(address), metrics, page, new HashSet<int>(), new ListLogger()), domain,
                 parts => VolumeGroupParts.Create(parts, domain, () => PoolDomain.OpenAsync(domain.Lun)));
-            service.Backups!.Record(new([new(Api.ScriptedNode.Volume.Image)], Succeeded: true), [Api.ScriptedNode.Volume]);
+            service.Backups!.Record(new([new(Api.Tests.ScriptedNode.Volume.Image)], Succeeded: true), [Api.Tests.ScriptedNode.Volume]);
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);
