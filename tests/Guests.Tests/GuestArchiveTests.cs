@@ -49,24 +49,9 @@ public sealed class GuestArchiveTests : IDisposable
         Write("monday", number: 1, DateTimeOffset.UnixEpoch.AddYears(90));
         var newest = Write("tuesday", number: 2, DateTimeOffset.UnixEpoch.AddYears(50));
         var catalog = new BackupCatalog(directory, Linux.ImageFile.Open);
-        Assert.StartsWith(newest.Folder, GuestArchives.Find(directory, catalog, "vm", null).File);
-        Assert.EndsWith("monday, tuesday.", Assert.Throws<Refusal>(() => GuestArchives.Find(directory, catalog, "vm", "friday")).Message);
-        Assert.EndsWith("It has: vm.", Assert.Throws<Refusal>(() => GuestArchives.Find(directory, catalog, "VM", null)).Message);
-    }
-
-    [Fact]
-    public void An_archive_is_pruned_with_the_last_of_its_backups()
-    {
-        var first = Write("monday", number: 1, DateTimeOffset.UnixEpoch);
-        var (second, file) = (first with { File = $"{first.Folder}/data-00000000.qcow2" }, GuestArchives.PathOf(first.Folder, "vm"));
-        File.Copy(first.File, second.File);
-        var other = archive.Disks[0] with { File = Path.GetFileName(second.File) };
-        File.WriteAllBytes(file, (archive with { Disks = [archive.Disks[0], other] }).Format());
-        GuestArchives.PruneWith(first);
-        Assert.True(File.Exists(file));
-        File.Delete(first.File);
-        GuestArchives.PruneWith(second);
-        Assert.False(File.Exists(file));
+        Assert.StartsWith(newest.Folder, GuestArchives.Find(catalog, "vm", null).Stored.File);
+        Assert.EndsWith("monday, tuesday.", Assert.Throws<Refusal>(() => GuestArchives.Find(catalog, "vm", "friday")).Message);
+        Assert.EndsWith("It has: vm.", Assert.Throws<Refusal>(() => GuestArchives.Find(catalog, "VM", null)).Message);
     }
 
     static string Summary(GuestArchive read) =>

@@ -9,6 +9,9 @@ sealed class TestCommand(params TestNode[] domains)
     /// <summary>The point at which the process dies. There is one before each request, and one before the reply to a change.</summary>
     public int KilledAt { get; init; } = int.MaxValue;
 
+    /// <summary>Runs before each request is sent. The request is then the last of <see cref="Sent"/>.</summary>
+    public Func<Task> BeforeRequest { get; set; } = () => Task.CompletedTask;
+
     public bool IsKilled => Volatile.Read(ref points) >= KilledAt;
 
     /// <summary>The requests that reached a node, as <c>METHOD PATH</c>.</summary>
@@ -88,6 +91,7 @@ sealed class TestCommand(params TestNode[] domains)
         {
             command.Pass();
             command.Sent.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
+            await command.BeforeRequest();
             var response = await base.SendAsync(request, stop);
             if (request.Method != HttpMethod.Get)
             {

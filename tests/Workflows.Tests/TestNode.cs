@@ -53,6 +53,8 @@ sealed class TestNode : INodeService
 
     public List<GuestReply> Watched { get; } = [];
 
+    public List<ActiveVolumeReply> Active { get; } = [];
+
     public TestHosts Hosts => field ??= new(this);
 
     IHostService INodeService.Hosts => Hosts;
@@ -96,6 +98,7 @@ sealed class TestNode : INodeService
         Transfers = new NodeTransfers(tasks, () => pool, TimeProvider.System);
         Intercept = _ => null;
         Watched.Clear();
+        Active.Clear();
     }
 
     public Task<IReadOnlyList<VolumeReply>> VolumesAsync() => AskAsync(new ListVolumesRequest());
@@ -122,7 +125,13 @@ sealed class TestNode : INodeService
         }
         if (request.OnlyReads)
         {
-            return await new LunReader(Term.Lun).AskAsync(request, progress, stop);
+            var read = await new LunReader(Term.Lun).AskAsync(request, progress, stop);
+            // The reader does not report a disk's writer.
+            if (read is SnapshotsReply disk && Active.Exists(one => one.Volume == disk.Volume))
+            {
+                return (T)(object)(disk with { Host = 1 });
+            }
+            return read;
         }
         if (request is ITaskRequest { IsLong: true } work)
         {
@@ -132,7 +141,8 @@ sealed class TestNode : INodeService
     }
 
     public StatusReply Status() => new(
-        $"{domain}", 1, HostName, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
+        $"{domain}", 1, HostName, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0,
+        [.. Active], [],
         new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: "block");
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -6,96 +7,81 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm backup list|verify|prune</c>. They need no node.</summary>
 static class BackupDirectoryVerbs
 {
+    static readonly Argument<string> directory = new("directory") { Description = "as given to --to" };
+    static readonly Option<bool> json = CommonOptions.Json();
+
     public static Command Create() => new("backup", "Create, list, verify and restore backups of disks")
     {
         BackupVerbs.Create().First().As("create", "volume backup"), BackupVerbs.Create().Last().As("restore", "volume restore"),
-        Verb("list", "List the backups in a directory, by disk.", verifies: false),
-        Verb("verify", "Check that every backup in a directory has its whole chain and matches its checksum.", verifies: true),
-        Prune(),
+        List(), Verify(), Prune(),
     };
 
-    static Command Verb(string name, string description, bool verifies)
+    static Command List()
     {
-        var (directory, json) = (new Argument<string>("directory") { Description = "as given to --to" }, CommonOptions.Json());
-        var command = new Command(name, description) { directory, json };
+        var guests = new Option<bool>("--guests") { Description = "list the backups of whole guests instead" };
+        var command = new Command("list", "List the backups in a directory, by disk.") { directory, guests, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var catalog = new BackupCatalog(parsed.GetValue(directory)!, PlainFile.OpenImage);
-            List<BackupListEntry> entries = [];
-            foreach (var backup in catalog.All.Reverse().OrderBy(one => ($"{one.Disk}", one.Disk.Image)))
+            var catalog = CatalogOf(parsed);
+            var inspection = new BackupInspection(CommandContext.Create(stop: stop), catalog);
+            if (parsed.GetValue(guests))
             {
-                entries.Add(EntryOf(backup, verifies ? await catalog.VerifyAsync(backup, stop) : catalog.ProblemOf(backup)));
+                Print(await inspection.GuestsAsync(readsData: false), parsed.GetValue(json));
+                return;
             }
-            Print(entries, verifies ? "verified" : "complete", parsed.GetValue(json));
-            var archives = verifies ? GuestArchives.ProblemsIn(parsed.GetValue(directory)!) : [];
-            List<string> unreadable = [.. catalog.Unreadable.Values, .. archives];
-            foreach (var problem in unreadable)
-            {
-                await Console.Error.WriteLineAsync(PlainText.Line($"spm: {problem}"));
-            }
-            if (verifies && entries.Count(entry => entry.Problem is not null) + unreadable.Count is > 0 and var broken)
-            {
-                throw Refusal.Damaged($"{broken} of the backups cannot be restored. Replace the missing or changed files from a copy, "
-                    + "or delete those backups and run 'spm volume backup --auto'.");
-            }
-            if (verifies && entries is [])
-            {
-                throw Refusal.NotFound($"{parsed.GetValue(directory)} contains no backups. Check that it is mounted and readable.");
-            }
+            Print(await inspection.DisksAsync(readsData: false), "complete", parsed.GetValue(json));
+            catalog.Unreadable.Values.ToList().ForEach(CommandContext.Note);
+        });
+        return command;
+    }
+
+    static Command Verify()
+    {
+        var command = new Command("verify", "Check that every backup of a disk or guest in a directory has its whole chain and matches "
+            + "its checksum.") { directory, json };
+        command.SetAction(async (parsed, stop) =>
+        {
+            var inspection = new BackupInspection(CommandContext.Create(stop: stop), CatalogOf(parsed));
+            var disks = await inspection.DisksAsync(readsData: true);
+            Print(disks, "verified", parsed.GetValue(json));
+            await inspection.RequireRestorableAsync(disks);
         });
         return command;
     }
 
     static Command Prune()
     {
-        var (directory, json) = (new Argument<string>("directory") { Description = "as given to --to" }, CommonOptions.Json());
         var keep = new Option<int>("--keep") { Description = "how many of each disk's newest backups stay restorable", Required = true };
         var only = new Option<string>("--disk") { Description = "prune only this disk: its alias or image UUID" };
         var dryRun = new Option<bool>("--dry-run") { Description = "only list what would be deleted" };
         var command = new Command("prune", "Delete the oldest chains of automatic backups.") { directory, keep, only, dryRun, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var (path, name, isDry) = (parsed.GetValue(directory)!, parsed.GetValue(only)?.Trim(), parsed.GetValue(dryRun));
             var count = parsed.GetValue(keep) is > 0 and var given ? given : throw Refusal.Invalid("--keep must be at least 1.");
-            var backups = new BackupCatalog(path, PlainFile.OpenImage).Named(name) is [_, ..] found ? found : throw Refusal.NotFound(
-                $"{path} contains no backups{(name is null ? "" : $" of '{name}'")}. Check that it is mounted, and see 'spm backup list'.");
-            var (entries, failures) = (new List<BackupListEntry>(), new List<Refusal>());
-            foreach (var disk in backups.Select(one => one.Disk).Distinct())
-            {
-                try
-                {
-                    await PruneAsync(path, disk, count, isDry, entries, stop);
-                }
-                catch (Refusal failed)
-                {
-                    failures.Add(new Refusal(failed.Code, $"'{disk}': {failed.Message}"));
-                }
-            }
-            Print(entries, isDry ? "would be deleted" : "deleted", parsed.GetValue(json));
+            var inspection = new BackupInspection(CommandContext.Create(stop: stop), CatalogOf(parsed));
+            var (entries, failures) = await inspection.PruneAsync(parsed.GetValue(only)?.Trim(), count, parsed.GetValue(dryRun));
+            Print(entries, parsed.GetValue(dryRun) ? "would be deleted" : "deleted", parsed.GetValue(json));
             return failures is [] ? 0 : Failures.Report(string.Join('\n', failures.Select(one => one.Message)), $"{failures[0].Code}");
         });
         return command;
     }
 
-    static async Task PruneAsync(string path, BackedUpDisk disk, int keep, bool isDry, List<BackupListEntry> pruned, CancellationToken stop)
-    {
-        await using var locked = isDry ? null : BackupDirectory.Lock(path, disk.Image);
-        var catalog = new BackupCatalog(path, PlainFile.OpenImage, [disk.Image]);
-        var entries = catalog.SeriesOf(disk).ToDictionary(one => one.File, one => EntryOf(one, null));
-        var (deleted, damage) = await BackupPruning.RunAsync(catalog, disk, keep, stop, isDry);
-        pruned.AddRange(deleted.Select(one => entries[one.File]).Reverse());
-        if (damage is not null)
-        {
-            throw Refusal.Damaged($"{damage}. Damaged backups do not count towards --keep; "
-                + $"'spm backup verify {Shell.Word(path)}' lists them.");
-        }
-    }
+    static BackupCatalog CatalogOf(ParseResult parsed) => new(parsed.GetValue(directory)!, PlainFile.OpenImage);
 
-    static BackupListEntry EntryOf(StoredBackup backup, string? problem)
+    static void Print(List<ArchiveListEntry> entries, bool asJson)
     {
-        var (file, manifest) = backup;
-        return new($"{backup.Disk}", manifest.Image, manifest.Checkpoint, manifest.Since, manifest.Taken, manifest.SizeBytes, file,
-            File.Exists(file) ? new FileInfo(file).Length : 0, problem);
+        if (asJson)
+        {
+            Output.WriteJson(entries);
+            return;
+        }
+        var namesakes = entries.DistinctBy(one => (one.Guest, one.Uuid)).CountBy(one => one.Guest).ToDictionary();
+        Output.WriteTable(["GUEST", "CHECKPOINT", "TAKEN", "DISKS", "STATE"], entries.Select(one => new[]
+        {
+            namesakes[one.Guest] > 1 && one.Uuid is not null ? $"{one.Guest} ({one.Uuid})" : one.Guest,
+            one.Checkpoint, one.Taken is null ? "–" : $"{one.Taken:yyyy-MM-dd HH:mm} UTC", string.Join(", ", one.Disks),
+            one.Problem ?? "complete",
+        }));
     }
 
     static void Print(List<BackupListEntry> entries, string good, bool asJson)
@@ -114,7 +100,3 @@ static class BackupDirectoryVerbs
         }));
     }
 }
-
-sealed record BackupListEntry(
-    string Disk, string Image, string Checkpoint, string? Since, DateTimeOffset Taken, long SizeBytes, string File, long FileBytes,
-    string? Problem);

@@ -11,8 +11,6 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm volume backup</c> and <c>restore</c>.</summary>
 static class BackupVerbs
 {
-    const int DefaultChainLength = 7;
-
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Option<bool> auto = new("--auto")
@@ -26,7 +24,7 @@ static class BackupVerbs
     };
     static readonly Option<int?> fullEvery = new("--full-every")
     {
-        Description = $"with --auto: start a new chain after this many backups; default {DefaultChainLength}",
+        Description = $"with --auto: start a new chain after this many backups; default {BackupRequest.DefaultChainLength}",
     };
     static readonly Option<string[]> exclude = new("--exclude")
     {
@@ -65,6 +63,7 @@ static class BackupVerbs
         var since = new Option<string>("--since") { Description = "back up only the changes since this checkpoint" };
         var socket = new Option<string>("--socket") { Description = "socket of QEMU's NBD server, if another program has started it" };
         var (guest, quiesce, on) = (LiveOptions.Guest(), LiveOptions.Quiesce(), CommonOptions.On());
+        guest.Description = "all disks in the pool that this guest writes to; a libvirt guest may be stopped";
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
         {
             disks, guest, all, exclude, to, newDirectory, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce, socket,
@@ -77,72 +76,62 @@ static class BackupVerbs
             {
                 Disks = parsed.GetValue(disks) ?? [], Guest = parsed.GetValue(guest),
             };
-            if (parsed.GetValue(exclude) is [_, ..] && !parsed.GetValue(all))
+            var request = new BackupRequest(parsed.GetValue(to) ?? "", work)
             {
-                throw Refusal.Invalid("--exclude needs --all.");
-            }
-            if (WriterOf(parsed) != new BackupWriter() && parsed.GetValue(serve))
+                IsAutomatic = parsed.GetValue(auto),
+                Keep = parsed.GetValue(keep),
+                FullEvery = parsed.GetValue(fullEvery) ?? BackupRequest.DefaultChainLength,
+                Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
+                On = parsed.GetValue(on),
+                IsNewDirectory = parsed.GetValue(newDirectory),
+                VerifiesChains = !parsed.GetValue(skipVerify),
+                Writer = WriterOf(parsed),
+            };
+            Validate(parsed, request, parsed.GetValue(serve));
+            if (!parsed.GetValue(serve))
             {
-                throw Refusal.Invalid("--compress and --speed need --to; with --serve, the client copies the data.");
+                return await WriteAsync(parsed, request, stop);
             }
-            if (parsed.GetValue(auto))
-            {
-                var conflicts = parsed.GetValue(serve) || (work.Since ?? parsed.GetValue(on)) is not null;
-                return await (parsed.GetValue(to) is { Length: > 0 } folder && !conflicts
-                    ? AutoAsync(parsed, work, folder, stop)
-                    : throw Refusal.Invalid("--auto needs --to, and cannot be combined with --serve, --since or --on."));
-            }
-            if (parsed.GetValue(all) || (parsed.GetValue(keep) ?? parsed.GetValue(fullEvery)) is not null)
-            {
-                throw Refusal.Invalid("--all, --keep and --full-every need --auto.");
-            }
-            var hasOneTarget = string.IsNullOrEmpty(parsed.GetValue(to)) == parsed.GetValue(serve);
-            if (!hasOneTarget || work is { Disks: [], Guest: null })
-            {
-                throw Refusal.Invalid("specify disks or --guest, and either --to DIRECTORY or --serve.");
-            }
-            await (parsed.GetValue(serve) ? ServeAsync(parsed, work, parsed.GetValue(on), stop) : WriteAsync(parsed, work, parsed.GetValue(to)!, parsed.GetValue(on), stop));
+            await ServeAsync(parsed, work, request.On, stop);
             return 0;
         });
         return command.In(parsed =>
-            parsed.GetValue(all) ? new DomainScope.Sequential(IncludesLocal: true) : DomainScope.Of(disks, guest)(parsed));
+        {
+            var needsOneDomain = parsed.GetResult(disks)?.Tokens is [_, ..] || parsed.GetValue(serve) || parsed.GetValue(on) is not null;
+            return needsOneDomain ? DomainScope.Of(disks, guest)(parsed) : DomainScope.Deferred;
+        });
+    }
+
+    static void Validate(ParseResult parsed, BackupRequest request, bool serves)
+    {
+        static void Require(bool isValid, string otherwise)
+        {
+            if (!isValid)
+            {
+                throw Refusal.Invalid(otherwise);
+            }
+        }
+
+        var (isAll, namesGuest, hasDirectory) = (parsed.GetValue(all), request.Work.Guest is not null, request.Directory != "");
+        Require(request.Excluded is [] || isAll, "--exclude needs --all.");
+        Require(request.Writer == new BackupWriter() || !serves,
+            "--compress and --speed need --to; with --serve, the client copies the data.");
+        if (!request.IsAutomatic)
+        {
+            Require(!isAll && request.Keep is null && parsed.GetValue(fullEvery) is null, "--all, --keep and --full-every need --auto.");
+            Require(hasDirectory != serves && (request.NamesDisks || namesGuest),
+                "specify disks or --guest, and either --to DIRECTORY or --serve.");
+            return;
+        }
+        Require(hasDirectory && !serves && request is { Work.Since: null, On: null },
+            "--auto needs --to, and cannot be combined with --serve, --since or --on.");
+        Require(new[] { isAll, request.NamesDisks, namesGuest }.Count(given => given) == 1, "specify either disks, --guest or --all.");
+        Require(request is { Keep: null or >= 1, FullEvery: >= 1 }, "--keep and --full-every must be at least 1.");
     }
 
     static BackupWriter WriterOf(ParseResult parsed) =>
         LiveOptions.SpeedOf(parsed, speed) is (0 or >= BackupWriter.LowestRate) and var rate
             ? new(parsed.GetValue(compress), rate) : throw Refusal.Invalid("--speed must be at least 64K. Add a unit, as in 100M.");
-
-    static async Task<int> AutoAsync(ParseResult parsed, GuestWork.Backup work, string directory, CancellationToken stop)
-    {
-        var (kept, length) = (parsed.GetValue(keep), parsed.GetValue(fullEvery) ?? DefaultChainLength);
-        var namesNothing = work is { Disks: [], Guest: null };
-        var namesBoth = work is { Disks: not [], Guest: not null };
-        if (parsed.GetValue(all) != namesNothing || namesBoth)
-        {
-            throw Refusal.Invalid("specify either disks, --guest or --all.");
-        }
-        if (kept < 1 || length < 1)
-        {
-            throw Refusal.Invalid("--keep and --full-every must be at least 1.");
-        }
-        var asJson = parsed.GetValue(json);
-        var result = await new AutoBackup(ContextOf(parsed, stop), CommonOptions.UrlOf(parsed, url), directory, kept, length)
-        {
-            Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
-            IsNewDirectory = parsed.GetValue(newDirectory), VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed),
-            Report = line => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line)),
-        }.RunAsync(work);
-        if (asJson || result.IsIdle)
-        {
-            Output.Print(asJson, result.Written, $"host '{result.Host}' has no guests to back up");
-        }
-        if (result.Failures is [])
-        {
-            return 0;
-        }
-        var messages = result.Failures.Select(failure => failure.Message).Distinct();
-        return Failures.Report(string.Join('\n', messages), $"{result.Failures[0].Code}");
-    }
 
     static WorkflowContext ContextOf(ParseResult parsed, CancellationToken stop) =>
         CommandContext.Create(parsed.GetValue(json), stop) with { HasLibvirt = LibvirtSetup.HasHook };
@@ -151,7 +140,8 @@ static class BackupVerbs
     {
         var task = await RunningGuest.ChooseAsync(ContextOf(parsed, stop), CommonOptions.UrlOf(parsed, url), work,
             live: running => running.FollowAsync(null, stop, isEnough: now => now.Guest?.Exports is not null),
-            stopped: _ => throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to."), on);
+            stopped: _ => throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to."),
+            on);
         if (parsed.GetValue(json))
         {
             Output.WriteJson(task);
@@ -161,19 +151,43 @@ static class BackupVerbs
         Console.Out.WriteLine($"When the client has read everything, run: spm task finish {task.Task}");
     }
 
-    static async Task WriteAsync(ParseResult parsed, GuestWork.Backup work, string directory, string? on, CancellationToken stop)
+    static async Task<int> WriteAsync(ParseResult parsed, BackupRequest request, CancellationToken stop)
     {
-        await using var node = TokenClient.OfUser(CommonOptions.UrlOf(parsed, url));
-        await BackupDirectory.PrepareAsync(node, directory, marks: false, parsed.GetValue(newDirectory));
-        using var folder = new BackupFolder(ContextOf(parsed, stop), directory, work)
-            { VerifiesChains = !parsed.GetValue(skipVerify), Writer = WriterOf(parsed) };
-        var files = await TerminalProgress.RunAsync("backup", parsed.GetValue(json), progress => folder.FillAsync(CommonOptions.UrlOf(parsed, url), on, progress, stop));
-        if (parsed.GetValue(json))
+        var (asJson, route) = (parsed.GetValue(json), DomainRoute.Current);
+        var coversHost = route is { IsProvisional: true };
+        var run = new BackupRun(ContextOf(parsed, stop), request)
         {
-            Output.WriteJson(files);
+            CoversHost = coversHost,
+            Report = request.IsAutomatic ? line => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line)) : null,
+        };
+        var (host, written, failures) =
+            await run.RunAsync(coversHost ? route!.All : [new DomainNode(route?.Chosen?.Name ?? "", CommonOptions.UrlOf(parsed, url))]);
+        if (request.IsAutomatic && (asJson || (written, failures) is ([], [])))
+        {
+            Output.Print(asJson, written, $"host '{host}' has no guests to back up");
+        }
+        if (!request.IsAutomatic && written is not [])
+        {
+            PrintManual(written, asJson);
+        }
+        if (failures is [])
+        {
+            return 0;
+        }
+        var code = failures[0] is Refusal first ? $"{first.Code}" : Failures.Stopped;
+        var message = string.Join('\n', failures.Select(failure => failure.Message).Distinct());
+        return Failures.Report(message, code, (failures[0] as Refusal)?.Reason, (failures[0] as Refusal)?.Host);
+    }
+
+    static void PrintManual(IReadOnlyList<BackupReply> written, bool asJson)
+    {
+        if (asJson)
+        {
+            Output.WriteJson(written);
             return;
         }
-        Output.WriteTable(["CHECKPOINT", "SINCE", "READ", "FILE"], files.Select(one => new[] { one.Checkpoint, one.Since ?? "–", SizeText.Format(one.ReadBytes), one.File }));
+        Output.WriteTable(["CHECKPOINT", "SINCE", "READ", "FILE"],
+            written.Select(one => new[] { one.Checkpoint, one.Since ?? "–", SizeText.Format(one.ReadBytes), one.File }));
     }
 
     static Command Restore()
@@ -199,7 +213,8 @@ static class BackupVerbs
             if (places is [var root] && Directory.Exists(root)
                 && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
             {
-                (places, which) = ([.. BackupSet.ChainIn(root, which, moment, PlainFile.OpenImage)], null);
+                var catalog = new BackupCatalog(root, PlainFile.OpenImage);
+                (places, which) = ([.. BackupSet.ChainIn(catalog, which, moment, DateTimeOffset.UtcNow)], null);
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
             }
             else if (moment is not null)

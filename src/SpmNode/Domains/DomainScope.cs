@@ -20,7 +20,7 @@ abstract record DomainScope
     public static readonly DomainScope All = new Concurrent();
 
     /// <summary>The command runs for one shared domain after the other.</summary>
-    public static readonly DomainScope EachShared = new Sequential(IncludesLocal: false);
+    public static readonly DomainScope EachShared = new Sequential();
 
     /// <summary>The user must name the domain: if the wrong node watched a guest, its disks would not be extended in time.</summary>
     public static readonly DomainScope NamedForGuest = new Fixed(nameof(NamedForGuest));
@@ -52,7 +52,7 @@ abstract record DomainScope
     /// <param name="Timeout">The time that each domain has; null for <see cref="Workflows.Domains.DomainQuery.Timeout"/>.</param>
     public sealed record Concurrent(TimeSpan? Timeout = null) : DomainScope;
 
-    public sealed record Sequential(bool IncludesLocal) : DomainScope;
+    public sealed record Sequential : DomainScope;
 
     /// <param name="RunAsync">Runs in place of the command's action, and returns the exit code.</param>
     public sealed record WholeHost(Func<DomainRoute, Task<int>> RunAsync) : DomainScope;

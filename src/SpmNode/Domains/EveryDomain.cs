@@ -23,16 +23,13 @@ static class EveryDomain
         {
             DomainScope.WholeHost host => await host.RunAsync(route),
             DomainScope.Concurrent all => Print(command, await DomainQuery.AskAsync(route.All, (one, _) => RunAsync(one), all.Timeout)),
-            DomainScope.Sequential each => Print(command, await InTurnAsync(route, RunAsync, each.IncludesLocal)),
+            DomainScope.Sequential => Print(command, await InTurnAsync(route, RunAsync)),
             _ => null,
         };
     }
 
-    /// <summary>
-    /// Runs the command for each responding shared domain, and optionally the local ones, sequentially because it may prompt.
-    /// </summary>
-    static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(
-        DomainRoute route, Func<DomainNode, Task<Result>> run, bool includesLocal)
+    /// <summary>Runs the command for each responding shared domain, sequentially because it may prompt.</summary>
+    static async Task<List<Answer<DomainNode, Result>>> InTurnAsync(DomainRoute route, Func<DomainNode, Task<Result>> run)
     {
         List<Answer<DomainNode, Result>> results = [];
         foreach (var (domain, found, failure) in await Placement.SurveyAsync(TokenClient.OfUser, route.All))
@@ -41,7 +38,7 @@ static class EveryDomain
             {
                 results.Add(new(domain, null, failure));
             }
-            else if (found.IsShared || includesLocal)
+            else if (found.IsShared)
             {
                 await Console.Error.WriteLineAsync($"spm: domain '{domain.Name}':");
                 results.AddRange(await DomainQuery.AskAsync([domain], (one, _) => run(one), Timeout.InfiniteTimeSpan));

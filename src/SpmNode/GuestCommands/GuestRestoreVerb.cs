@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Backups;
 
@@ -10,27 +11,30 @@ static class GuestRestoreVerb
     public static Command Create()
     {
         var directory = new Argument<string>("directory") { Description = "as given to 'spm volume backup --to'" };
-        var guest = new Argument<string>("guest") { Description = "the guest's name in the backup" };
+        var guest = new Argument<string>("guest") { Description = "the guest's name or UUID in the backup" };
         var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint to restore; the newest by default" };
         var name = new Option<string>("--name") { Description = "restore a copy with this name, a new UUID and new MAC addresses" };
+        var inPlace = new Option<bool>("--in-place")
+        {
+            Description = "roll the stopped, registered guest back, and keep its previous disks, definition and firmware state",
+        };
         var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("restore", "Restore a libvirt guest from a backup: its disks, definition, UEFI variables and TPM. If it "
-            + "is interrupted, repeat the command.") { directory, guest, checkpoint, name, url, json };
+            + "is interrupted, repeat the command.") { directory, guest, checkpoint, name, inPlace, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(parsed.GetValue(directory) is [_, ..] given ? given : "."));
-            var (which, moment) = (parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim());
-            if (File.Exists(GuestArchives.PathOf(path, which)) && Path.GetDirectoryName(path) is { } parent)
+            var copyName = parsed.GetValue(name)?.Trim();
+            if (copyName is not null && parsed.GetValue(inPlace))
             {
-                // The user has named a checkpoint's folder, whose increments depend on its siblings.
-                (path, moment) = (parent, moment ?? Path.GetFileName(path));
+                throw Refusal.Invalid("--in-place replaces the original guest, so it cannot be combined with --name.");
             }
-            var catalog = new BackupCatalog(path, PlainFile.OpenImage);
-            var (file, archive) = GuestArchives.Find(path, catalog, which, moment);
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {file}"));
-            var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains();
+            var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains() with { HasLibvirt = LibvirtSetup.HasHook };
+            var source = GuestSource.Find(
+                context, parsed.GetValue(directory)!, parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim());
             var chosen = DomainRoute.Current is { IsProvisional: true } ? null : CommonOptions.UrlOf(parsed, url);
-            var restored = await new GuestRestore(context, archive, catalog, parsed.GetValue(name)?.Trim()).RunAsync(chosen);
+            var restored = await (parsed.GetValue(inPlace) ? new GuestRollback(context, source).RunAsync(chosen)
+                : new GuestRestore(context, source, copyName).RunAsync(chosen));
+            DefinitionVerbs.Report(restored);
             Output.Print(parsed.GetValue(json), restored, PlainText.Line($"guest '{restored.Name}' is restored and registered"));
         });
         return command.In(DomainScope.Deferred);

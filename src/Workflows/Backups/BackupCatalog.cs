@@ -1,4 +1,6 @@
+using System.IO.Enumeration;
 using System.Text.RegularExpressions;
+using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -7,36 +9,28 @@ sealed partial class BackupCatalog
 {
     const int ShortestPrefix = 8;
 
-    readonly List<StoredBackup> backups = [];
+    readonly List<StoredBackup> backups;
     readonly ILookup<(BackedUpDisk, string), StoredBackup> byDisk;
     readonly ILookup<(string, string), StoredBackup> byImage;
-    readonly Dictionary<string, string?> verified;
-    readonly Func<string, IImageFile> open;
+    readonly Cache cache;
 
     /// <param name="images">Reads only the backups of these images; null for all.</param>
-    /// <param name="earlier">A catalog whose verification results are reused.</param>
-    public BackupCatalog(
-        string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, BackupCatalog? earlier = null)
+    public BackupCatalog(string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null)
+        : this(new Cache(directory, open), images, known: null)
     {
-        (this.open, verified) = (open, earlier?.verified ?? []);
-        var files = Directory.Exists(directory) ? FilesIn(directory, "*") : throw Refusal.NotFound(
-            $"{directory} is not a directory. Specify the one that was given to 'spm volume backup --to', and check that it is mounted.");
-        foreach (var file in files.Where(file => OurName().IsMatch(file)).Select(file => Path.ChangeExtension(file, ".qcow2")).Distinct()
-            .Where(file => images?.Any(image => IsOf(file, image)) ?? true))
-        {
-            try
-            {
-                RefuseLinkedFolder(directory, file);
-                backups.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
-            }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-            {
-                Unreadable[file] = failed.Message;
-            }
-        }
+    }
+
+    /// <summary>A catalog of backups that need not exist as files, for decisions that depend only on their manifests.</summary>
+    public BackupCatalog(IEnumerable<StoredBackup> known) : this(new Cache("", PlainFile.OpenImage), images: null, known)
+    {
+    }
+
+    BackupCatalog(Cache cache, IReadOnlyList<string>? images, IEnumerable<StoredBackup>? known)
+    {
+        this.cache = cache;
         backups =
         [
-            .. backups.GroupBy(one => (one.Manifest.Image, one.Series)).Select(BackupOrder.NewestFirst)
+            .. (known ?? Read(images)).GroupBy(one => (one.Manifest.Image, one.Series)).Select(BackupOrder.NewestFirst)
                 .SelectMany(series => series.Select(one => one with { Disk = series[0].Disk }))
                 .GroupBy(one => one.Disk).SelectMany(BackupOrder.NewestFirst),
         ];
@@ -44,24 +38,46 @@ sealed partial class BackupCatalog
         byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
     }
 
+    public string Location => cache.Location;
+
+    /// <summary>The files of all guests' archives.</summary>
+    public List<string> ArchiveFiles { get; } = [];
+
     /// <summary>All backups, grouped by disk, each disk's newest first.</summary>
     public IReadOnlyList<StoredBackup> All => backups;
 
     /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
     public Dictionary<string, string> Unreadable { get; } = [];
 
-    /// <summary>The files in a directory and in its checkpoints' folders. A checkpoint's name may begin with a dot, a file's not.</summary>
-    public static List<string> FilesIn(string directory, string pattern)
+    /// <summary>The directory as it is now. What was verified is not read again.</summary>
+    /// <param name="images">Reads only the backups of these images; null for all.</param>
+    public BackupCatalog Reread(IReadOnlyList<string>? images) => new(cache, images, known: null);
+
+    /// <inheritdoc cref="GuestArchives.ReadIndex"/>
+    public StoredArchive? IndexOf(string archive)
     {
-        var options = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1, AttributesToSkip = 0 };
-        var files = Directory.EnumerateFiles(directory, pattern, options).Where(file => !Path.GetFileName(file).StartsWith('.'));
-        return [.. files.GroupBy(file => Path.GetDirectoryName(file)!).Where(folder => !IsAlias(directory, folder.Key))
-            .SelectMany(folder => folder)];
+        if (!cache.Archives.TryGetValue(archive, out var index))
+        {
+            index = cache.Archives[archive] = GuestArchives.ReadIndex(Location, archive);
+        }
+        return index;
     }
 
-    /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
-    static bool IsAlias(string directory, string folder) => new DirectoryInfo(folder).LinkTarget is not null
-        && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
+    /// <summary>More than one if the user has copied a folder.</summary>
+    public IEnumerable<StoredBackup> WithId(string image, string id) => byImage[(image, id)];
+
+    /// <summary>Removes the partial files of killed runs, whose checkpoint names are never used again.</summary>
+    public void RemoveLeftovers()
+    {
+        const string Prefix = ".*-????????.qcow2.", Suffix = ".part";
+        var parts = cache.Listing.Read().Where(entry =>
+            entry.IsFolder && FileSystemName.MatchesSimpleExpression($"{Prefix}*{Suffix}", Path.GetFileName(entry.Path)));
+        foreach (var folder in parts.Select(part => Path.GetDirectoryName(part.Path)!).Distinct())
+        {
+            ScratchDirectory.RemoveLeftovers(folder, Prefix, Suffix);
+            BackupPruning.RemoveIfEmpty(folder);
+        }
+    }
 
     /// <summary>The directory itself may be a link, because the user has named it.</summary>
     public static void RefuseLinkedFolder(string directory, string file)
@@ -131,7 +147,10 @@ sealed partial class BackupCatalog
         var problem = ProblemOf(backup);
         foreach (var link in ChainOf(backup))
         {
-            problem ??= verified.TryGetValue(link.File, out var known) ? known : verified[link.File] = await CompareAsync(link, stop);
+            if (problem is null && !cache.Verified.TryGetValue(link.File, out problem))
+            {
+                problem = cache.Verified[link.File] = await CompareAsync(link, stop);
+            }
         }
         return problem;
     }
@@ -148,11 +167,40 @@ sealed partial class BackupCatalog
         var file => file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null,
     };
 
+    List<StoredBackup> Read(IReadOnlyList<string>? images)
+    {
+        if (!Directory.Exists(Location))
+        {
+            throw Refusal.NotFound($"{Location} is not a directory. Specify the one that was given to 'spm backup create --to', "
+                + "and check that it is mounted.");
+        }
+        var files = cache.Listing.Files();
+        ArchiveFiles.AddRange(files.Where(file => file.EndsWith(GuestArchives.Suffix, StringComparison.Ordinal)));
+        var endings = images?.Select(image => $"-{image.Split('-')[0]}").ToList();
+        bool IsWanted(string file) => endings?.Exists(ending => Path.GetFileNameWithoutExtension(file.AsSpan()).EndsWith(ending)) ?? true;
+
+        List<StoredBackup> found = [];
+        var ours = files.Where(file => IsWanted(file) && OurName().IsMatch(file));
+        foreach (var file in ours.Select(file => Path.ChangeExtension(file, ".qcow2")).Distinct())
+        {
+            try
+            {
+                RefuseLinkedFolder(Location, file);
+                found.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
+            }
+            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            {
+                Unreadable[file] = failed.Message;
+            }
+        }
+        return found;
+    }
+
     async Task<string?> CompareAsync(StoredBackup link, CancellationToken stop)
     {
         try
         {
-            using var content = open(link.File);
+            using var content = cache.Open(link.File);
             return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
         }
         catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
@@ -163,4 +211,15 @@ sealed partial class BackupCatalog
 
     [GeneratedRegex(@"-[0-9a-f]{8}\.(json|qcow2)\z")]
     private static partial Regex OurName();
+
+    /// <summary>What the catalogs of one command share.</summary>
+    sealed record Cache(string Location, Func<string, IImageFile> Open)
+    {
+        public BackupListing Listing { get; } = new(Location, TimeProvider.System);
+
+        /// <summary>The problem of each file that was compared with its checksum, or null.</summary>
+        public Dictionary<string, string?> Verified { get; } = [];
+
+        public Dictionary<string, StoredArchive?> Archives { get; } = [];
+    }
 }

@@ -32,6 +32,6 @@ static class BackupOrder
     /// Whether a backup has a later date than one that ranks above it only by sequence number, as those of earlier releases do. Future
     /// dates are ignored.
     /// </summary>
-    public static bool MayBeNewer(StoredBackup backup, StoredBackup than) =>
-        than.Manifest.After is null && backup.Manifest.Taken > than.Manifest.Taken && backup.Manifest.Taken <= DateTimeOffset.UtcNow;
+    public static bool MayBeNewer(StoredBackup backup, StoredBackup than, DateTimeOffset now) =>
+        than.Manifest.After is null && backup.Manifest.Taken > than.Manifest.Taken && backup.Manifest.Taken <= now;
 }

@@ -76,9 +76,9 @@ static class BackupSet
 
     /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
     /// <param name="checkpoint">The checkpoint's name, or null for the newest.</param>
-    public static IEnumerable<string> ChainIn(string directory, string? disk, string? checkpoint, Func<string, IImageFile> open)
+    public static IEnumerable<string> ChainIn(BackupCatalog catalog, string? disk, string? checkpoint, DateTimeOffset now)
     {
-        var catalog = new BackupCatalog(directory, open);
+        var directory = catalog.Location;
         var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
         var ofDisk = catalog.Named(disk);
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
@@ -89,7 +89,7 @@ static class BackupSet
         }
         var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
-        if (found.Find(one => BackupOrder.MayBeNewer(one, wanted)) is { } rival && checkpoint is null)
+        if (found.Find(one => BackupOrder.MayBeNewer(one, wanted, now)) is { } rival && checkpoint is null)
         {
             throw Refusal.Conflict($"the newest backup of '{wanted.Disk}' is '{wanted.Manifest.Checkpoint}' by its number, but "
                 + $"'{rival.Manifest.Checkpoint}' by its date. Select one with --checkpoint.");

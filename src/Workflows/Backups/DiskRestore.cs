@@ -1,4 +1,3 @@
-using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -13,77 +12,58 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     /// <summary>Whether this host's libvirt definitions follow a disk that returns in another of its domains.</summary>
     public bool UpdatesLibvirt { get; init; }
 
+    /// <summary>Chooses the UUID of a new volume.</summary>
+    public Func<string> NewUuid { get; init; } = () => $"{Guid.NewGuid()}";
+
     /// <param name="chosen">The destination domain, or null to choose among the host's domains.</param>
     public async Task<VolumeReply> RunAsync(RestoreTarget? chosen, bool inPlace)
     {
         var others = await RestoreTarget.OthersAsync(context, chosen);
-        var all = others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>().ToList();
-        var volumes = all.SelectMany(domain => domain.Volumes).ToList();
-        if (inPlace && FindDisk(chosen is null ? all : [chosen]) is var (home, disk))
+        var silent = others.FirstOrDefault(other => other.Value is null)?.Domain.Name;
+        var responding = others.Select(other => other.Value).OfType<RestoreTarget>().ToList();
+        var plan = RestorePlan.For(backup, alias, inPlace, chosen, responding, silent);
+        return await ExecuteAsync(plan, (plan as RestorePlan.Replace)?.Home ?? chosen ?? await PlaceAsync(others));
+    }
+
+    public async Task<VolumeReply> ExecuteAsync(RestorePlan plan, RestoreTarget target)
+    {
+        if (plan is RestorePlan.Replace replace)
         {
-            return await (disk.Protected == true ? throw DiskProtection.Refuse(disk.Alias, disk.Volume, "cannot be replaced")
-                : home.IsLocal ? ReplaceLocalAsync(home, disk) : ReplaceAsync(home, disk));
+            return await (target.IsLocal ? ReplaceLocalAsync(target, replace.Disk) : ReplaceAsync(target, replace.Disk));
         }
-        // Two disks with one id would have the same path.
-        var obstacle = volumes.Find(one => backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there
-            ? $"'{there.Alias ?? there.Volume}' has the original's image UUID"
-            : others.FirstOrDefault(other => other.Value is null) is { } silent
-                ? $"the original may still exist in domain '{silent.Domain.Name}', which is attached but does not respond" : null;
-        if (inPlace && obstacle is not null)
+        if (plan is RestorePlan.Recreate recreate)
         {
-            throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
-                + "Name the disk to replace with --alias and --domain, or omit --in-place.");
+            return await RecreateAsync(target, recreate);
         }
-        if (alias is not null)
-        {
-            DiskCatalog.RefuseTakenName(alias, null, volumes);
-        }
-        if (chosen is null)
-        {
-            var node = await Placement.ChooseAsync(context, [.. others.Select(other => other.Domain)],
-                [.. others.Where(other => other.Value is { } one && one.Domain.Domain == backup.Domain).Select(other => other.Domain)]);
-            chosen = await RestoreTarget.ReadAsync(context, null, node.Url, wait: false);
-        }
-        if (obstacle is null)
-        {
-            return await RecreateAsync(chosen, volumes);
-        }
-        context.Note($"creating a new disk, because {obstacle}" + (alias is null ? "; 'spm disk rename' gives it a name" : ""));
-        return await ImportAsync(chosen, NewVolume(alias) with { Unique = alias is not null });
+        var advice = alias is null ? "; 'spm disk rename' gives it a name" : "";
+        context.Note($"creating a new disk, because {((RestorePlan.NewDisk)plan).Obstacle}{advice}");
+        return await ImportAsync(target, NewVolume(alias) with { Unique = alias is not null });
+    }
+
+    async Task<RestoreTarget> PlaceAsync(Answer<DomainNode, RestoreTarget>[] domains)
+    {
+        var original = domains.Where(one => one.Value is { } known && known.Domain.Domain == backup.Domain).Select(one => one.Domain);
+        var node = await Placement.ChooseAsync(context, [.. domains.Select(one => one.Domain)], [.. original]);
+        return await RestoreTarget.ReadAsync(context, null, node.Url, wait: false);
     }
 
     CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
-        new($"{Guid.NewGuid()}", null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
+        new(NewUuid(), null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
 
-    /// <remarks>A backup of an earlier release has only the image UUID, which a branch shares with its original.</remarks>
-    (RestoreTarget Home, VolumeReply Disk)? FindDisk(List<RestoreTarget> domains)
+    async Task<VolumeReply> RecreateAsync(RestoreTarget target, RestorePlan.Recreate plan)
     {
-        bool Matches(VolumeReply top) => alias is not null ? top.Alias == alias || top.Volume == alias
-            : backup.IsOf(top) && (top.Alias == backup.Alias || top.Volume == backup.Volume);
-        return domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches).Select(top => (home, top))).ToList() switch
-        {
-            [] => null,
-            [{ top.Format: "tree" }] => throw Refusal.Invalid($"'{alias}' is a container's tree, not a disk."),
-            [var only] => only,
-            var several => throw Refusal.Invalid($"several disks match: {string.Join(", ", several.Select(one => one.top.Volume))}. "
-                + "Give the UUID of the one to replace to --alias."),
-        };
-    }
-
-    async Task<VolumeReply> RecreateAsync(RestoreTarget target, List<VolumeReply> volumes)
-    {
-        var isNameTaken = alias is null && backup.Alias is not null && volumes.Exists(one => one.Alias == backup.Alias);
-        var request = NewVolume(isNameTaken ? null : alias ?? backup.Alias, backup.Format);
         // R52: a branch returns as an image of its own, under its id.
         var image = backup.Disk ?? backup.Image;
-        // On local storage, the volume UUID is the image UUID. Elsewhere, keep the volume UUID too, because NBD guests refer to it.
-        var uuid = backup.Volume == image ? null : backup.Volume;
-        uuid = target.IsLocal ? image : uuid;
-        var restored = await ImportAsync(target, request with
+        var request = NewVolume(plan.Alias, backup.Format) with
         {
-            Volume = uuid is null || volumes.Exists(one => one.Volume == uuid) ? request.Volume : uuid,
             Image = image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
-        });
+        };
+        if (FormerUuid(target, image) is { } uuid && !plan.TakenUuids.Contains(uuid))
+        {
+            request = request with { Volume = uuid };
+        }
+        var restored = await ImportAsync(target, request);
+        var isNameTaken = plan.Alias is null && backup.Alias is not null;
         context.Note("the original is gone, so the restored disk has its image UUID"
             + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));
         if (UpdatesLibvirt && !target.IsLocal && target.Domain.Domain != backup.Domain)
@@ -91,6 +71,16 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
             await RelinkAsync(target, restored);
         }
         return restored;
+    }
+
+    /// <summary>On local storage, the volume UUID is the image UUID. Elsewhere it is kept too, because NBD guests refer to it.</summary>
+    string? FormerUuid(RestoreTarget target, string image)
+    {
+        if (target.IsLocal)
+        {
+            return image;
+        }
+        return backup.Volume == image ? null : backup.Volume;
     }
 
     /// <summary>

@@ -1,83 +1,187 @@
+using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>The files <c>DIRECTORY/CHECKPOINT/GUEST.guest.tar</c>.</summary>
+/// <summary>The files <c>DIRECTORY/CHECKPOINT/GUEST.guest.tar</c>, or <c>GUEST.UUID.guest.tar</c> for a second guest of a name.</summary>
 static class GuestArchives
 {
-    const string Suffix = ".guest.tar", Reserved = "/\\:*?\"<>|%";
+    public const string Suffix = ".guest.tar";
+
+    const string Reserved = "/\\:*?\"<>|%";
 
     /// <summary>Escapes the characters that SMB shares refuse, and a dot that would hide the file.</summary>
     public static string PathOf(string folder, string guest) => Path.Combine(folder, string.Concat(guest.Select((letter, at) =>
         Reserved.Contains(letter) || (at, letter) == (0, '.') ? $"%{(int)letter:X2}" : $"{letter}")) + Suffix);
 
-    public static StoredBackup? BackupOf(ArchivedDisk disk, BackupCatalog catalog) =>
-        catalog.All.Where(one => (one.Manifest.Image, one.Manifest.Id) == (disk.Image, disk.Id))
-            .MaxBy(one => (Path.GetFileName(one.File) == disk.File, one.IsAutomatic));
-
-    /// <summary>Why some archives of a backup directory cannot be used.</summary>
-    public static List<string> ProblemsIn(string directory) =>
-        [.. FilesIn(directory).Select(file => Read(directory, file).Problem).OfType<string>()];
-
-    /// <summary>Deletes the archives whose last backup in this folder is about to be deleted.</summary>
-    public static void PruneWith(StoredBackup backup)
+    /// <summary>Whether a disk of a definition has this image and id. A branch that an earlier release recorded has no id.</summary>
+    /// <param name="id">Null from an earlier release.</param>
+    public static bool HasIdentity(DomainDisk disk, string image, string? id)
     {
-        var name = Path.GetFileName(backup.File);
-        bool Remains(ArchivedDisk disk) => disk.File != name && File.Exists(Path.Combine(backup.Folder, Path.GetFileName(disk.File)));
-        foreach (var file in BackupManifest.FilesIn(backup.Folder, $"*{Suffix}"))
+        if (id is null || PortableXml.IsBranchWithoutId(disk))
         {
-            if (Read(backup.Folder, file).Archive is { Disks: var disks }
-                ? disks.Any(disk => disk.File == name) && !disks.Any(Remains)
-                : BackupManifest.FilesIn(backup.Folder, "*.qcow2").All(other => other == backup.File))
+            return image == $"{PortableXml.ImageOf(disk)}";
+        }
+        return id == $"{PortableXml.IdOf(disk)}";
+    }
+
+    /// <summary>The archives whose guest and disks can be read.</summary>
+    public static List<StoredArchive> In(BackupCatalog catalog) =>
+        [.. catalog.ArchiveFiles.Select(catalog.IndexOf).OfType<StoredArchive>()];
+
+    /// <summary>Replaces only an earlier archive of the same guest.</summary>
+    /// <returns>The file.</returns>
+    public static string Write(string folder, GuestArchive archive)
+    {
+        var (name, uuid, content) = (archive.Definition.Name, archive.Definition.Uuid, archive.Format());
+        var file = PathOf(folder, name);
+        try
+        {
+            FileReplacement.Write(file, content, PrivateFile.Mode, replace: false);
+            return file;
+        }
+        catch (IOException) when (File.Exists(file))
+        {
+            if (ReadIndex(folder, file)?.Uuid != uuid)
             {
-                File.Delete(file);
+                file = PathOf(folder, $"{name}.{uuid}");
             }
         }
+        FileReplacement.Write(file, content, PrivateFile.Mode, replace: true);
+        return file;
     }
 
-    /// <param name="checkpoint">Null for the newest.</param>
-    /// <exception cref="Refusal">There is none, or the one that may be the newest is damaged.</exception>
-    public static (string File, GuestArchive Archive) Find(string directory, BackupCatalog catalog, string guest, string? checkpoint)
-    {
-        var files = FilesIn(directory);
-        var own = files.Where(file => file == PathOf(Path.GetDirectoryName(file)!, guest)).ToList();
-        var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Read(directory, file) switch
-        {
-            ({ } archive, _) => (File: file, Archive: archive,
-                Backups: archive.Disks.Select(disk => BackupOf(disk, catalog)).OfType<StoredBackup>().ToList()),
-            var (_, problem) => throw Refusal.Damaged($"{problem} Nothing was restored. Select another backup with --checkpoint."),
-        }).ToList();
-        if (found is [])
-        {
-            var names = own is [] ? files.Select(file => Uri.UnescapeDataString(Path.GetFileName(file)[..^Suffix.Length]))
-                : own.Select(CheckpointOf);
-            throw Refusal.NotFound($"{directory} has no backup of guest '{guest}'{(own is [] ? "" : $" with checkpoint '{checkpoint}'")}. "
-                + (files is [] ? "It has no guest archives; 'spm volume restore' restores single disks."
-                    : $"It has: {string.Join(", ", names.Distinct().Order(StringComparer.Ordinal))}."));
-        }
-        // The order of a disk's backups does not depend on clocks, so it counts before the dates.
-        var used = found.SelectMany(one => one.Backups).ToHashSet();
-        var newest = catalog.All.Where(used.Contains).DistinctBy(one => one.Disk).ToHashSet();
-        var (path, best, _) = found.MaxBy(one => (one.Backups.TrueForAll(newest.Contains),
-            one.Backups.Select(backup => backup.Manifest.Taken).DefaultIfEmpty(File.GetLastWriteTimeUtc(one.File)).Max()));
-        return (path, best);
-    }
-
-    static string CheckpointOf(string file) => Path.GetFileName(Path.GetDirectoryName(file))!;
-
-    static List<string> FilesIn(string directory) => BackupCatalog.FilesIn(directory, $"*{Suffix}");
-
-    static (GuestArchive? Archive, string? Problem) Read(string directory, string file)
+    /// <summary>Reads a whole archive, and compares it with its checksums.</summary>
+    /// <exception cref="Refusal">It is damaged, or cannot be read.</exception>
+    public static GuestArchive Read(string directory, string file)
     {
         try
         {
             BackupCatalog.RefuseLinkedFolder(directory, file);
             using var tar = PlainFile.OpenRead(file);
-            return (GuestArchive.Read(tar, file), null);
+            return GuestArchive.Read(tar, file);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            return (null, failed.Message);
+            throw Refusal.Damaged(failed.Message);
         }
+    }
+
+    /// <returns>Null if the archive is damaged, gone, or another user's.</returns>
+    public static StoredArchive? ReadIndex(string directory, string file)
+    {
+        try
+        {
+            BackupCatalog.RefuseLinkedFolder(directory, file);
+            using var tar = PlainFile.OpenRead(file);
+            return StoredArchive.Read(tar, file);
+        }
+        catch (Exception failed) when (failed is Refusal or FileNotFoundException or DirectoryNotFoundException
+            or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>H14: an archive is only as good as the chains of all its disks.</summary>
+    /// <param name="readsData">Compares the backups with their checksums.</param>
+    /// <returns>Why its disks cannot be restored, or null.</returns>
+    public static async Task<string?> DiskProblemAsync(StoredArchive archive, BackupCatalog catalog, bool readsData, CancellationToken stop)
+    {
+        foreach (var disk in archive.Disks)
+        {
+            if (archive.BackupOf(disk, catalog) is not { } backup)
+            {
+                return $"{disk.Target} cannot be restored: {disk.Checkpoint}/{disk.File} is missing";
+            }
+            var problem = readsData ? await catalog.VerifyAsync(backup, stop) : catalog.ProblemOf(backup);
+            if (problem is not null)
+            {
+                return $"{disk.Target} cannot be restored: {problem}";
+            }
+        }
+        return null;
+    }
+
+    /// <summary>The order of a disk's backups does not depend on clocks, so it counts before the dates.</summary>
+    public static IEnumerable<StoredArchive> NewestFirst(IEnumerable<StoredArchive> archives, BackupCatalog catalog)
+    {
+        var left = archives.Select(archive => (Archive: archive, Backups: archive.BackupsIn(catalog))).ToList();
+        while (left.Count > 0)
+        {
+            var used = left.SelectMany(one => one.Backups).ToHashSet();
+            var newest = catalog.All.Where(used.Contains).DistinctBy(one => one.Disk).ToHashSet();
+            var next = left.MaxBy(one => (one.Backups.TrueForAll(newest.Contains), DateOf(one.Archive, catalog)));
+            left.Remove(next);
+            yield return next.Archive;
+        }
+    }
+
+    /// <param name="guest">A name or UUID.</param>
+    /// <param name="checkpoint">Null for the newest.</param>
+    /// <exception cref="Refusal">There is none, or the one that may be the newest is damaged.</exception>
+    public static (StoredArchive Stored, GuestArchive Archive) Find(BackupCatalog catalog, string guest, string? checkpoint)
+    {
+        var own = catalog.ArchiveFiles.Where(file => IsOf(file, guest, catalog)).ToList();
+        var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Open(catalog, file)).ToList();
+        if (found is [])
+        {
+            throw NotFound(catalog, guest, checkpoint, own);
+        }
+        var newest = NewestFirst(found.Select(one => one.Stored), catalog).First();
+        var uuids = found.Where(one => one.Stored.Folder == newest.Folder).Select(one => one.Stored.Uuid).Distinct().Order().ToList();
+        if (uuids.Count > 1)
+        {
+            throw Refusal.Invalid($"checkpoint '{newest.Checkpoint}' has several guests named '{guest}'. "
+                + $"Specify one by its UUID: {string.Join(", ", uuids)}.");
+        }
+        return found.Find(one => one.Stored == newest);
+    }
+
+    /// <summary>The guest's name, as far as the file's name tells it.</summary>
+    public static string NameOf(string file) => Uri.UnescapeDataString(Path.GetFileName(file)[..^Suffix.Length]);
+
+    public static string CheckpointOf(string file) => Path.GetFileName(Path.GetDirectoryName(file))!;
+
+    static DateTimeOffset DateOf(StoredArchive archive, BackupCatalog catalog) =>
+        archive.TakenIn(catalog) ?? File.GetLastWriteTimeUtc(archive.File);
+
+    static bool IsOf(string file, string guest, BackupCatalog catalog)
+    {
+        var name = NameOf(file);
+        if (name == guest || name.StartsWith($"{guest}.", StringComparison.Ordinal) && Guid.TryParse(name[(guest.Length + 1)..], out _))
+        {
+            return true;
+        }
+        return Guid.TryParse(guest, out var uuid) && catalog.IndexOf(file)?.Uuid == uuid;
+    }
+
+    static (StoredArchive Stored, GuestArchive Archive) Open(BackupCatalog catalog, string file)
+    {
+        try
+        {
+            var archive = Read(catalog.Location, file);
+            return (new StoredArchive(file, archive.Definition.Name, archive.Definition.Uuid, archive.Disks), archive);
+        }
+        catch (Refusal damaged)
+        {
+            throw Refusal.Damaged($"{damaged.Message} Nothing was restored. Select another backup with --checkpoint.");
+        }
+    }
+
+    static Refusal NotFound(BackupCatalog catalog, string guest, string? checkpoint, List<string> own)
+    {
+        static string Sorted(IEnumerable<string> names) => string.Join(", ", names.Distinct().Order(StringComparer.Ordinal));
+
+        var lack = $"{catalog.Location} has no backup of guest '{guest}'";
+        if (catalog.ArchiveFiles is [])
+        {
+            return Refusal.NotFound($"{lack}. It has no guest archives; 'spm backup restore' restores single disks.");
+        }
+        if (own is [])
+        {
+            return Refusal.NotFound($"{lack}. It has: {Sorted(catalog.ArchiveFiles.Select(NameOf))}.");
+        }
+        return Refusal.NotFound($"{lack} with checkpoint '{checkpoint}'. It has: {Sorted(own.Select(CheckpointOf))}.");
     }
 }

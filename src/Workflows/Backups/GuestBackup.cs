@@ -3,71 +3,116 @@ using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>Adds the archives of libvirt guests to a checkpoint, after the backups of their disks.</summary>
-static class GuestBackup
+/// <summary>Reads the definitions and firmware of a group's guests before its disks are copied, and writes their archives last.</summary>
+sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOnlyList<BackupDisk> disks)
 {
-    /// <param name="written">The backups that were just written.</param>
-    /// <param name="isUnattended">No user would read a warning, so a missing archive is an error.</param>
-    public static async Task WriteAsync(
-        WorkflowContext context, NodeClient node, string folder, List<BackupManifest> written, bool isUnattended)
+    readonly List<(GuestArchive Archive, IReadOnlyList<string> Warnings)> captured = [];
+    Refusal? failure;
+
+    /// <summary>H13: call this at the instant that the disks' backups will show. A failure is reported after they are saved.</summary>
+    public async Task CaptureAsync()
     {
-        var images = written.ConvertAll(manifest => manifest.Image);
-        try
+        captured.Clear();
+        failure = null;
+        // A node on local storage has no definitions.
+        var shared = disks.Where(disk => !LocalDomain.Is(disk.Domain.Status.Kind)).ToList();
+        foreach (var unlisted in shared.Select(disk => disk.Domain.GuestFailure).OfType<Refusal>().Distinct())
         {
-            foreach (var guest in (await node.StepAsync(new(DefinitionAction.Owners, "", Names: images))).Names ?? [])
+            NoteFailure(unlisted);
+        }
+        foreach (var guest in shared.SelectMany(disk => disk.Guests, (disk, guest) => (guest.Uuid, disk.Url)).DistinctBy(one => one.Uuid))
+        {
+            try
             {
-                if ((await node.StepAsync(new(DefinitionAction.Export, guest))).Data is { } data && GuestArchive.Read(data) is var archive
-                    && PortableXml.WritableDisks(archive.Definition).Any(disk => written.Exists(manifest => IsOf(manifest, disk))))
+                await using var node = context.Connect(guest.Url);
+                await node.OnAsync(request.On);
+                if (await node.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}")) is { Data: { } data } reply)
                 {
-                    var complete = archive with { Disks = BackupsOf(archive, folder) };
-                    FileReplacement.Write(
-                        GuestArchives.PathOf(folder, archive.Definition.Name), complete.Format(), PrivateFile.Mode, replace: true);
+                    captured.Add((GuestArchive.Read(data), reply.Warnings ?? []));
                 }
             }
-        }
-        catch (Refusal absent) when (absent is { IsUnknownRoute: true } or { Code: RefusalCode.Unsupported or RefusalCode.Denied })
-        {
-            if (context.HasLibvirt && absent.Code == RefusalCode.Denied)
+            catch (Refusal failed)
             {
-                context.Warn("the backup has no guest definitions, because only an admin can read them");
+                NoteFailure(failed);
             }
-        }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-        {
-            var problem = $"{folder} has the disks, but not their guest's definition: {failed.Message}";
-            if (isUnattended)
-            {
-                throw Refusal.Unavailable(problem);
-            }
-            context.Warn(problem);
         }
     }
 
-    static bool IsOf(BackupManifest backup, DomainDisk disk)
+    /// <summary>H14: call this only once all disks of the group are published.</summary>
+    /// <exception cref="Refusal">An archive is missing. That is only a warning for a user who asked for certain disks.</exception>
+    public void Write(string folder, BackupCatalog catalog, IReadOnlyList<SavedDisk> saved)
     {
-        var hasImage = backup.Image == $"{PortableXml.ImageOf(disk)}";
-        if (PortableXml.IsBranchWithoutId(disk))
+        foreach (var (archive, warnings) in captured)
         {
-            return hasImage && backup.Alias == PortableXml.AliasOf(disk);
+            try
+            {
+                Write(archive, warnings, folder, catalog, saved);
+            }
+            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            {
+                failure ??= Refusal.Unavailable(failed.Message);
+            }
         }
-        return backup.Disk is null ? hasImage : backup.Disk == $"{PortableXml.IdOf(disk)}";
+        if (failure is null)
+        {
+            return;
+        }
+        var problem = $"{folder} has the disks, but not their guest's definition: {failure.Message}";
+        if (request.IsAutomatic || !request.NamesDisks)
+        {
+            throw Refusal.Unavailable(problem);
+        }
+        context.Warn(problem);
     }
 
-    /// <summary>Takes each disk's newest backup. One in another domain has a checkpoint of its own.</summary>
-    static List<ArchivedDisk> BackupsOf(GuestArchive archive, string folder)
+    static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)
+        && (!PortableXml.IsBranchWithoutId(disk) || backup.Alias == PortableXml.AliasOf(disk));
+
+    /// <summary>A release without archives saves only the disks, and so does a user who is not an admin.</summary>
+    void NoteFailure(Refusal failed)
     {
-        var disks = archive.Definition.Disks.Where(disk => PortableXml.ImageOf(disk) is not null).ToList();
+        if (failed.Code == RefusalCode.Denied)
+        {
+            context.Warn("the backup has no guest definitions, because only an admin can read them");
+        }
+        else if (!failed.IsUnknownRoute && failed.Code != RefusalCode.Unsupported)
+        {
+            failure ??= failed;
+        }
+    }
+
+    void Write(GuestArchive archive, IReadOnlyList<string> warnings, string folder, BackupCatalog catalog, IReadOnlyList<SavedDisk> saved)
+    {
+        var definition = archive.Definition;
+        if (!PortableXml.WritableDisks(definition).Any(disk => saved.Any(one => IsOf(one.Manifest, disk))))
+        {
+            return;
+        }
+        var poolDisks = definition.Disks.Where(disk => PortableXml.ImageOf(disk) is not null).ToList();
         // A branch that was restored has its former id as its image.
-        var images = disks.SelectMany(disk => new[] { $"{PortableXml.ImageOf(disk)}", $"{PortableXml.IdOf(disk)}" }).Distinct().ToList();
-        var catalog = new BackupCatalog(Path.GetDirectoryName(folder)!, PlainFile.OpenImage, images);
-        return
-        [
-            .. from disk in disks
-               let backup = catalog.All.Where(one => IsOf(one.Manifest, disk))
-                   .MaxBy(one => (one.Disk.Alias == PortableXml.AliasOf(disk), one.Folder == folder))
-               where backup is not null
-               let manifest = backup.Manifest
-               select new ArchivedDisk(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)),
-        ];
+        catalog = catalog.Reread([.. poolDisks.SelectMany(disk => new[] { $"{PortableXml.ImageOf(disk)}", $"{PortableXml.IdOf(disk)}" })]);
+        bool IsNew(StoredBackup backup) => saved.Any(one => one.Reply.File == Path.GetFullPath(backup.File));
+
+        List<ArchivedDisk> entries = [];
+        foreach (var disk in poolDisks)
+        {
+            // A disk that this run has not saved gets its newest backup.
+            var backup = catalog.All.Where(one => IsOf(one.Manifest, disk))
+                .MaxBy(one => (IsNew(one), one.Disk.Alias == PortableXml.AliasOf(disk), Path.GetFullPath(one.Folder) == folder));
+            if (backup is { Manifest: var manifest })
+            {
+                entries.Add(new(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)));
+            }
+            if (!request.NamesDisks && !disk.ReadOnly && (backup is null || !IsNew(backup)))
+            {
+                var instead = backup is null ? "lacks it" : $"has it from checkpoint '{backup.Manifest.Checkpoint}'";
+                context.Warn($"{disk.Target} of guest '{definition.Name}' was not saved in this run, so the guest's backup {instead}");
+            }
+        }
+        GuestArchives.Write(folder, archive with { Disks = entries });
+        foreach (var warning in warnings)
+        {
+            context.Warn(warning);
+        }
     }
 }

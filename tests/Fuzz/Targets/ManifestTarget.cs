@@ -18,13 +18,14 @@ sealed class ManifestTarget : FuzzTarget
     public override async Task<bool> AcceptsAsync(byte[] input)
     {
         var catalog = new BackupCatalog(Save(input), _ => throw new IOException("the images have no content"));
+        var pruning = new BackupPruning(new(Api.Client.TokenClient.OfUser), keep: 1, isDryRun: true);
         foreach (var backup in catalog.All)
         {
             Assert.Equal(backup, catalog.ChainOf(backup)[^1]);
             Assert.Contains(backup, catalog.Named(backup.Disk.Image));
             Assert.NotNull(await catalog.VerifyAsync(backup, default));
             // No backup can be verified, so none may be deleted.
-            Assert.Empty((await BackupPruning.RunAsync(catalog, backup.Disk, keep: 1, default, dryRun: true)).Deleted);
+            Assert.Empty((await pruning.RunAsync(catalog, backup.Disk)).Deleted);
             _ = backup.HasCheckpoint;
         }
         return catalog.All.Count > 0;

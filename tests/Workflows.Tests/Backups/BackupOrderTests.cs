@@ -25,7 +25,8 @@ public sealed class BackupOrderTests
     public void The_numbers_of_an_earlier_release_are_doubted_only_if_a_plausible_date_contradicts_them()
     {
         var (ahead, second, stray) = (Backup("a", 2999, 1, null), Backup("b", 2020, 2, null), Backup("c", 2021, 1, null));
+        var now = Samples.Now;
         Assert.Equal("bam", Order(Backup("m", 2019, null, null), ahead, second));
-        Assert.Equal((false, true), (BackupOrder.MayBeNewer(ahead, second), BackupOrder.MayBeNewer(stray, second)));
+        Assert.Equal((false, true), (BackupOrder.MayBeNewer(ahead, second, now), BackupOrder.MayBeNewer(stray, second, now)));
     }
 }

@@ -1,0 +1,23 @@
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>A disk that a backup considers.</summary>
+/// <param name="WatchedAs">The name of the watched guest that has it open.</param>
+/// <param name="Guests">The libvirt guests that write to it when they run.</param>
+sealed record BackupDisk(DomainSurvey Domain, VolumeReply Top, string? WatchedAs, IReadOnlyList<GuestUserReply> Guests)
+{
+    public string Name => Top.Alias ?? Top.Volume;
+
+    public string Url => Domain.Node.Url;
+
+    public bool IsWrittenHere => Domain.IsWrittenHere(Top);
+
+    /// <summary>The guests that this host runs, defines, or was the last to run.</summary>
+    public IEnumerable<GuestUserReply> OwnGuests =>
+        Guests.Where(guest => guest.Libvirt is not null || (guest.Host ?? Domain.Status.Name) == Domain.Status.Name);
+
+    public bool HasGuest(string name) => WatchedAs == name || Guests.Any(guest => guest.Name == name || $"{guest.Uuid}" == name);
+
+    /// <summary>Equal for two disks of one guest.</summary>
+    public IEnumerable<string> GuestKeys() =>
+        Guests.Select(guest => $"{guest.Uuid}").Concat(WatchedAs is null ? [] : [$"watched {WatchedAs}"]);
+}

@@ -1,0 +1,67 @@
+using System.IO.Enumeration;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>Lists a backup directory for one command. All hosts share it, so a folder is read again only if it may have changed.</summary>
+sealed class BackupListing(string directory, TimeProvider clock)
+{
+    /// <summary>How long a file system may give the same time to two changes, if it stores fractions of a second, and if not.</summary>
+    static readonly TimeSpan FineTick = TimeSpan.FromMilliseconds(20), CoarseTick = TimeSpan.FromSeconds(2);
+
+    static readonly EnumerationOptions everything = new() { AttributesToSkip = 0 };
+
+    readonly Dictionary<string, Contents> folders = [];
+
+    /// <summary>The entries of the directory and of its checkpoints' folders.</summary>
+    public List<(string Path, bool IsFolder)> Read()
+    {
+        var own = List(directory);
+        var checkpoints = own.Where(entry => entry.IsFolder && !IsAlias(entry.Path));
+        return [.. own, .. checkpoints.SelectMany(folder => EntriesOf(folder.Path))];
+    }
+
+    /// <summary>A checkpoint's name may begin with a dot, a file's not.</summary>
+    public List<string> Files() =>
+        [.. Read().Where(entry => !entry.IsFolder && Path.GetFileName(entry.Path.AsSpan())[0] != '.').Select(entry => entry.Path)];
+
+    static FileSystemEnumerable<(string Path, bool IsFolder)> Open(string folder) =>
+        new(folder, (ref entry) => (entry.ToSpecifiedFullPath(), entry.IsDirectory), everything);
+
+    static List<(string Path, bool IsFolder)> List(string folder) => [.. Open(folder)];
+
+    /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
+    bool IsAlias(string folder) => new DirectoryInfo(folder).LinkTarget is not null
+        && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
+
+    List<(string Path, bool IsFolder)> EntriesOf(string folder)
+    {
+        try
+        {
+            // Opening the folder makes an NFS client fetch its current time of change.
+            using var opened = Open(folder).GetEnumerator();
+            var changed = Directory.GetLastWriteTimeUtc(folder);
+            var known = folders.GetValueOrDefault(folder);
+            if (known?.Changed != changed)
+            {
+                known = new Contents(changed, clock.GetTimestamp(), IsSettled: false, []);
+            }
+            if (!known.IsSettled)
+            {
+                var tick = changed.Ticks % TimeSpan.TicksPerSecond == 0 ? CoarseTick : FineTick;
+                var isSettled = clock.GetElapsedTime(known.FirstSeen) > tick;
+                known = known with { IsSettled = isSettled, Entries = List(folder) };
+            }
+            folders[folder] = known;
+            return known.Entries;
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // Another host has pruned the folder.
+            return [];
+        }
+    }
+
+    /// <param name="FirstSeen">When this process first saw that time of change. The file server's clock may differ from ours.</param>
+    /// <param name="IsSettled">The entries were read so much later that any further change gives the folder another time.</param>
+    sealed record Contents(DateTime Changed, long FirstSeen, bool IsSettled, List<(string Path, bool IsFolder)> Entries);
+}

@@ -1,0 +1,287 @@
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <param name="Host">The name of the host that took the backups.</param>
+/// <param name="Failures">Those of a manual backup are the original exceptions.</param>
+sealed record BackupOutcome(string Host, IReadOnlyList<BackupReply> Written, IReadOnlyList<Exception> Failures);
+
+/// <summary>One <c>spm backup create</c>: it makes one checkpoint, saves one guest after another, and continues after a failure.</summary>
+sealed class BackupRun(WorkflowContext context, BackupRequest request)
+{
+    readonly string directory = request.Directory;
+    readonly BackupMetric metric = new(context);
+    readonly List<DomainSurvey> domains = [];
+    readonly List<BackupReply> written = [];
+    readonly List<Exception> failures = [];
+    bool hasSilentDomain;
+
+    /// <summary>Receives a line about each disk of an automatic backup.</summary>
+    public Action<string>? Report { get; init; }
+
+    /// <summary>The run covers all domains of a host that has several, so its output names them.</summary>
+    public bool CoversHost { get; init; }
+
+    public async Task<BackupOutcome> RunAsync(IReadOnlyList<DomainNode> nodes)
+    {
+        await SurveyAsync(nodes);
+        foreach (var domain in domains)
+        {
+            await using var node = context.Connect(domain.Node.Url);
+            await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory);
+        }
+        var catalog = new BackupCatalog(directory, PlainFile.OpenImage, images: []);
+        var selection = await SelectAsync(catalog);
+        if (request.IsAutomatic)
+        {
+            await RunAutomaticAsync(selection, catalog);
+        }
+        else
+        {
+            await SaveAsync(selection.Chosen, request, catalog);
+        }
+        return new(domains[0].Status.Name, written, failures);
+    }
+
+    async Task SurveyAsync(IReadOnlyList<DomainNode> nodes)
+    {
+        if (!CoversHost)
+        {
+            domains.Add(await DomainSurvey.ReadAsync(context, nodes[0], request.On));
+            return;
+        }
+        // A domain whose storage hangs must not delay the others.
+        foreach (var (node, _, silence) in await Placement.SurveyAsync(context.Connect, nodes))
+        {
+            try
+            {
+                domains.Add(silence is null ? await DomainSurvey.ReadAsync(context, node, request.On) : throw silence);
+            }
+            catch (Refusal failed)
+            {
+                hasSilentDomain = true;
+                Fail($"domain '{node.Name}'", failed);
+            }
+        }
+        if (domains is [])
+        {
+            throw new Refusal(((Refusal)failures[0]).Code, string.Join('\n', failures.Select(failure => failure.Message)));
+        }
+    }
+
+    async Task<BackupSelection> SelectAsync(BackupCatalog catalog)
+    {
+        if (request.NamesDisks)
+        {
+            return new(await FindNamedAsync(domains[0]), []);
+        }
+        foreach (var unlisted in domains.Select(domain => domain.GuestFailure).OfType<Refusal>())
+        {
+            Fail("libvirt's stopped guests could not be listed", unlisted);
+        }
+        if (request.Work.Guest is not { } guest)
+        {
+            return BackupSelection.OfHost(domains, catalog.Reread(images: null), request.Excluded, context.Clock.GetUtcNow());
+        }
+        try
+        {
+            return BackupSelection.OfGuest(domains, guest);
+        }
+        catch (Refusal) when (failures is not [])
+        {
+            // The guest may be where the lookup has failed, so that failure is the one to report.
+            return new([], []);
+        }
+    }
+
+    async Task<List<BackupDisk>> FindNamedAsync(DomainSurvey domain)
+    {
+        await using var node = context.Connect(domain.Node.Url);
+        List<BackupDisk> found = [];
+        foreach (var name in request.Work.Disks!)
+        {
+            try
+            {
+                found.Add(domain.Describe(await node.AskAsync(new GetVolumeRequest(name))));
+            }
+            catch (Refusal unknown) when (request.IsAutomatic)
+            {
+                Fail($"'{name}' was not backed up", unknown);
+            }
+        }
+        return found;
+    }
+
+    async Task RunAutomaticAsync(BackupSelection selection, BackupCatalog catalog)
+    {
+        catalog.RemoveLeftovers();
+        var named = request with { Work = request.Work with { Checkpoint = FreeCheckpoint() } };
+        foreach (var twin in selection.Twins())
+        {
+            selection.Chosen.Remove(twin);
+            Fail($"'{BackedUpDisk.Of(twin.Top)}' was not backed up", Refusal.Conflict(
+                "several clones have that name, so their backups would be mixed up. Rename one with 'spm volume rename'."));
+        }
+        ReportSkipped(selection);
+        await metric.BeginAsync(domains, selection);
+        var groups = selection.Groups();
+        // Prune all disks first: the first disk's backup may need the space that pruning the last one frees.
+        foreach (var group in request.Keep is null ? [] : groups)
+        {
+            await WithLocksAsync(group, () => PruneAsync(group, catalog, reportsDamage: false));
+        }
+        foreach (var group in groups)
+        {
+            await WithLocksAsync(group, async () =>
+            {
+                var saved = await SaveAsync(await RefreshAsync(group), named, catalog);
+                await PruneAsync(saved, catalog, reportsDamage: true);
+            });
+        }
+    }
+
+    string FreeCheckpoint()
+    {
+        var name = request.Work.Checkpoint;
+        for (var count = 2; Path.Exists(Path.Combine(directory, name)); count++)
+        {
+            name = $"{request.Work.Checkpoint}-{count}";
+        }
+        return name;
+    }
+
+    void ReportSkipped(BackupSelection selection)
+    {
+        foreach (var same in selection.Skipped.GroupBy(one => one.Why, one => one.Disk.Name))
+        {
+            Report?.Invoke($"skipped ({same.Key}): {string.Join(", ", same)}");
+        }
+        // A pattern may be meant for a domain that the run does not cover.
+        foreach (var pattern in domains.Count < context.Domains.All.Count ? [] : selection.Unmatched)
+        {
+            context.Warn($"--exclude '{pattern}' matches no disk or guest.");
+        }
+    }
+
+    /// <summary>A snapshot or a merge may have given a disk another top while the earlier guests were saved.</summary>
+    async Task<List<BackupDisk>> RefreshAsync(List<BackupDisk> group)
+    {
+        List<BackupDisk> current = [];
+        foreach (var disk in group)
+        {
+            current.Add(disk with { Top = await CurrentTopAsync(disk) });
+        }
+        return current;
+    }
+
+    async Task<VolumeReply> CurrentTopAsync(BackupDisk disk)
+    {
+        if (!VolumePart.IsTop(disk.Top) || disk.Top.Disk is not { } id)
+        {
+            return disk.Top;
+        }
+        try
+        {
+            await using var node = context.Connect(disk.Url);
+            var found = await node.AskAsync(new GetVolumeRequest(id));
+            return found.Disk == id && VolumePart.IsTop(found) ? found : disk.Top;
+        }
+        catch (Refusal)
+        {
+            // The backup of the disk reports the cause, after the other disks are saved.
+            return disk.Top;
+        }
+    }
+
+    /// <returns>The disks that were saved.</returns>
+    async Task<List<BackupDisk>> SaveAsync(List<BackupDisk> group, BackupRequest named, BackupCatalog catalog)
+    {
+        using var backup = new GroupBackup(context, named, catalog, group);
+        await context.WithBarAsync("backup", async progress =>
+        {
+            await backup.RunAsync(IsComplete(group), progress);
+            return true;
+        });
+        foreach (var (disk, manifest, reply) in backup.Saved)
+        {
+            written.Add(reply with { DomainName = CoversHost ? disk.Domain.Node.Name : null });
+            var kind = reply.Since is null ? "full" : "incremental";
+            Report?.Invoke($"{disk.Name}: {kind} backup ({reply.Reason}), {SizeText.Format(manifest.FileBytes ?? 0)} in {reply.File}");
+            if (backup.Plans.GetValueOrDefault(reply.Volume) is { IsDamaged: true } plan)
+            {
+                FailDamaged(disk.Name, plan.WhyFull);
+            }
+        }
+        if (!request.IsAutomatic)
+        {
+            failures.AddRange(backup.Failures.Select(failure => failure.Cause));
+            return [];
+        }
+        backup.Failures.ForEach(failure => Fail(failure.Disks, failure.Cause));
+        var failed = backup.Failures.SelectMany(failure => failure.Disks).Select(disk => disk.Top.Volume);
+        List<BackupDisk> saved = [.. backup.Saved.Select(one => one.Disk).ExceptBy(failed, disk => disk.Top.Volume)];
+        await metric.SucceedAsync(saved);
+        return saved;
+    }
+
+    /// <summary>False if one of the group's guests has a disk that may be in a domain that did not respond.</summary>
+    bool IsComplete(List<BackupDisk> group)
+    {
+        var uuids = group.SelectMany(disk => disk.Guests).Select(guest => guest.Uuid).ToHashSet();
+        var targets = domains.SelectMany(domain => domain.Guests).Where(guest => uuids.Contains(guest.Uuid))
+            .SelectMany(guest => guest.Disks.Where(disk => !disk.ReadOnly), (guest, disk) => (guest.Uuid, disk.Target, disk.Volume))
+            .GroupBy(one => (one.Uuid, one.Target));
+        return !hasSilentDomain || targets.All(target => target.Any(one => one.Volume is not null));
+    }
+
+    async Task PruneAsync(List<BackupDisk> disks, BackupCatalog catalog, bool reportsDamage)
+    {
+        if (request.Keep is not { } keep)
+        {
+            return;
+        }
+        foreach (var disk in disks)
+        {
+            var (current, name) = (catalog.Reread([disk.Top.Image]), BackedUpDisk.Of(disk.Top));
+            var (deleted, damage) = await new BackupPruning(context, keep).RunAsync(current, current.DiskOf(disk.Top));
+            if (deleted is not [])
+            {
+                Report?.Invoke($"{name}: pruned {string.Join(", ", deleted.Select(one => one.Manifest.Checkpoint).Reverse())}");
+            }
+            if (damage is not null && reportsDamage)
+            {
+                FailDamaged($"{name}", damage);
+            }
+        }
+    }
+
+    async Task WithLocksAsync(List<BackupDisk> group, Func<Task> act)
+    {
+        List<FileStream> locks = [];
+        try
+        {
+            foreach (var image in group.Select(disk => disk.Top.Image).Distinct())
+            {
+                locks.Add(BackupDirectory.Lock(directory, image));
+            }
+            await act();
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException
+            && !context.Stop.IsCancellationRequested)
+        {
+            Fail(group, failed);
+        }
+        finally
+        {
+            locks.ForEach(held => held.Dispose());
+        }
+    }
+
+    void FailDamaged(string disk, string problem) => Fail($"some backups of '{disk}' cannot be restored", Refusal.Damaged(
+        $"{problem}. 'spm backup verify {Shell.Word(directory)}' shows which; they do not count towards --keep."));
+
+    void Fail(IEnumerable<BackupDisk> disks, Exception why) => Fail(string.Join(", ", disks.Select(disk => $"'{disk.Name}'")), why);
+
+    void Fail(string what, Exception why) =>
+        failures.Add(new Refusal((why as Refusal)?.Code ?? RefusalCode.Unavailable, $"{what}: {why.Message}"));
+}

@@ -1,0 +1,202 @@
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>H13: saves the disks of one guest: all at one instant if it is stopped, and at one instant per domain if it runs.</summary>
+/// <param name="catalog">Any catalog of the directory.</param>
+sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupCatalog catalog, List<BackupDisk> disks) : IDisposable
+{
+    /// <summary>How long the node keeps a backup open after this command was killed.</summary>
+    const int IdleSeconds = 30;
+
+    readonly BackupFolder folder = new(context, request, catalog);
+    readonly GuestBackup guests = new(context, request, disks);
+    int runningParts;
+
+    /// <summary>The plans of an automatic backup, by volume UUID.</summary>
+    public Dictionary<string, BackupPlan> Plans { get; } = [];
+
+    public List<SavedDisk> Saved { get; } = [];
+
+    public List<(IReadOnlyList<BackupDisk> Disks, Exception Cause)> Failures { get; } = [];
+
+    /// <summary>The user has named the disks of a manual backup, and gets all of them or none.</summary>
+    bool IsIndivisible => request is { IsAutomatic: false, NamesDisks: true };
+
+    /// <param name="isComplete">False if the guest may have disks in a domain that does not respond.</param>
+    public async Task RunAsync(bool isComplete, IProgress<double> progress)
+    {
+        // Verifying the chains can take hours, so it comes before any disk is held.
+        await PlanAsync();
+        List<BackupDisk> stopped = [];
+        foreach (var part in disks.GroupBy(disk => (disk.Url, IsIndivisible ? null : disk.WatchedAs)).Select(part => part.ToList()))
+        {
+            await GuardAsync(part, () => RunningGuest.ChooseAsync(context, part[0].Url, WorkOf(part),
+                live: running => SaveRunningAsync(part, running, progress),
+                stopped: isActive => DeferAsync(part, isActive, stopped), request.On));
+        }
+        if (stopped is not [])
+        {
+            await GuardAsync(stopped, () => SaveStoppedAsync(stopped, progress));
+        }
+        WarnOfInstants();
+        if (Failures is [] && isComplete)
+        {
+            await GuardAsync(disks, WriteArchives);
+        }
+        else if (Saved is not [] && disks.Exists(disk => disk.Guests is not []))
+        {
+            context.Warn($"guest '{GuestName}' has no archive in {folder.Location}, because not all of its disks were saved");
+        }
+    }
+
+    public void Dispose() => folder.Dispose();
+
+    string GuestName => disks.SelectMany(disk => disk.Guests).FirstOrDefault()?.Name ?? disks[0].WatchedAs ?? disks[0].Name;
+
+    Task WriteArchives()
+    {
+        guests.Write(folder.Location, catalog, Saved);
+        return Task.CompletedTask;
+    }
+
+    async Task PlanAsync()
+    {
+        if (!request.IsAutomatic)
+        {
+            return;
+        }
+        var current = catalog.Reread(disks.ConvertAll(disk => disk.Top.Image));
+        foreach (var disk in disks)
+        {
+            Plans[disk.Top.Volume] = await BackupPlan.ForAsync(disk.Top, current, request.FullEvery, request.VerifiesChains, context.Stop);
+        }
+    }
+
+    GuestWork.Backup WorkOf(List<BackupDisk> part)
+    {
+        var work = request.Work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true };
+        var isRunning = part[0].WatchedAs == work.Guest && (part[0].IsWrittenHere || request.On is not null);
+        if (IsIndivisible || !request.IsAutomatic && isRunning)
+        {
+            return work;
+        }
+        var volumes = part.ConvertAll(disk => disk.Top.Volume);
+        if (!request.IsAutomatic)
+        {
+            return work with { Guest = null, Disks = volumes };
+        }
+        var bases = volumes.Where(volume => Plans[volume].Checkpoint is not null)
+            .ToDictionary(volume => volume, volume => Plans[volume].Checkpoint!.Manifest.Id);
+        return work with { Guest = null, Disks = volumes, Bases = bases };
+    }
+
+    async Task GuardAsync(IReadOnlyList<BackupDisk> part, Func<Task> act)
+    {
+        try
+        {
+            await act();
+        }
+        catch (Exception failed) when (failed is Refusal or WorkCancelledException && !context.Stop.IsCancellationRequested)
+        {
+            folder.Discard();
+            Failures.Add((part, failed));
+        }
+    }
+
+    /// <param name="isActive">The SPM is about to refuse. Asking it here lets the refusal advise watching the guest.</param>
+    async Task<bool> DeferAsync(List<BackupDisk> part, bool isActive, List<BackupDisk> stopped)
+    {
+        if (isActive)
+        {
+            await using var held = await HeldDisk.OpenAsync(context, part[0]);
+        }
+        stopped.AddRange(part);
+        return false;
+    }
+
+    async Task<bool> SaveRunningAsync(List<BackupDisk> part, RunningGuest running, IProgress<double> progress)
+    {
+        var task = await running.FollowAsync(progress, context.Stop, isEnough: now => now.Guest?.Exports is not null);
+        var taken = context.Clock.GetUtcNow();
+        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(context.Stop);
+        // Polling the task keeps it from reaching its idle timeout.
+        var following = running.FollowAsync(null, giveUp.Token);
+        try
+        {
+            if (runningParts++ == 0)
+            {
+                await guests.CaptureAsync();
+            }
+            foreach (var export in task.Guest!.Exports!)
+            {
+                await StageRunningAsync(part[0].Domain, export, task.Task, taken, progress);
+            }
+            await running.Node.FinishBackupAsync(task.Task);
+        }
+        catch (Exception) when (!context.Stop.IsCancellationRequested)
+        {
+            await giveUp.CancelAsync();
+            await Task.WhenAny(following);
+            // If the node aborted the backup first, report its error instead: it has the cause.
+            if (!following.IsFaulted)
+            {
+                throw;
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            await Task.WhenAny(following);
+            throw;
+        }
+        await following;
+        Saved.AddRange(folder.Publish());
+        return true;
+    }
+
+    async Task StageRunningAsync(DomainSurvey domain, BackupExport export, string id, DateTimeOffset taken, IProgress<double> progress)
+    {
+        await using var node = context.Connect(domain.Node.Url);
+        var volume = await node.AskAsync(new GetVolumeRequest(export.Volume));
+        var plan = request.IsAutomatic ? Plans[export.Volume] : null;
+        var state = new DiskState(domain.Describe(volume), export, id, taken, plan, plan?.Checkpoint);
+        if (!File.Exists(export.Socket))
+        {
+            throw Refusal.Conflict(
+                $"{export.Socket} does not exist on this host. Run the backup as root on the host of guest '{GuestName}'.");
+        }
+        await folder.StageAsync(state, file =>
+            request.CopyExport(export, () => folder.OpenBaseAsync(volume, export.Base), request.Writer, file, progress, context.Stop));
+    }
+
+    async Task SaveStoppedAsync(List<BackupDisk> stopped, IProgress<double> progress)
+    {
+        if (request.Work.Since is not null)
+        {
+            throw Refusal.Conflict(
+                $"only the QEMU of a watched guest tracks the changes to '{stopped[0].Name}'. Omit --since for a full backup.");
+        }
+        var copy = new StoppedCopy(context, request, folder, Plans)
+        {
+            IsIndivisible = IsIndivisible,
+            WhenHeld = runningParts == 0 ? guests.CaptureAsync : null,
+        };
+        var failed = await copy.StageAsync(stopped, progress);
+        Failures.AddRange(failed.Select(one => ((IReadOnlyList<BackupDisk>)[one.Disk], (Exception)one.Cause)));
+        Saved.AddRange(folder.Publish());
+        if (!request.IsAutomatic && Saved is not [])
+        {
+            context.Note("this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
+        }
+    }
+
+    void WarnOfInstants()
+    {
+        var domains = Saved.Select(one => $"'{one.Disk.Domain.Node.Name}'").Distinct().ToList();
+        if (runningParts > 0 && domains.Count > 1)
+        {
+            context.Warn($"guest '{GuestName}' was running, so its disks in the domains {string.Join(" and ", domains)} were saved at "
+                + "different times. The backup is consistent only per domain");
+        }
+    }
+}

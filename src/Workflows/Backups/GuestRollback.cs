@@ -1,0 +1,179 @@
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary><c>spm guest restore --in-place</c>: gives a stopped guest the disks, definition and firmware of a backup.</summary>
+/// <remarks>
+/// The guest's record blocks starts from before the first disk is replaced until the archive is stored, so the guest never runs on a
+/// mixture. A new volume's UUID ends with a key of that attempt, by which a repetition recognizes the disks that are complete.
+/// </remarks>
+sealed class GuestRollback(WorkflowContext context, GuestSource source)
+{
+    readonly GuestArchive archive = source.Archive;
+    readonly string uuid = $"{source.Archive.Definition.Uuid}", name = source.Archive.Definition.Name;
+    List<RestoreTarget> domains = [];
+    string? key;
+
+    /// <param name="url">The node of a domain that the user has named, which then takes the disks that are gone.</param>
+    public async Task<DefinitionReply> RunAsync(string? url)
+    {
+        var silent = await ReadDomainsAsync(url);
+        await using var node = context.Connect(domains[0].Url!);
+        var guest = (await node.StepAsync(new(DefinitionAction.Find, uuid))).Guest
+            ?? throw Refusal.NotFound($"the pool has no guest '{name}' with UUID {uuid}. If libvirt has it, run "
+                + $"'spm guest register {Shell.Word(name)}' first; otherwise omit --in-place.");
+        await source.VerifyAsync();
+        List<string> kept = [];
+        if (guest.State == DefinitionReply.Moving)
+        {
+            kept.AddRange(await BeginAsync(node));
+            await EndUploadsAsync();
+        }
+        // Verifying may have taken hours.
+        silent = await ReadDomainsAsync(url);
+        var steps = archive.Disks.Select(disk => (Disk: disk, Plan: PlanOf(disk, silent))).ToList();
+        await RefuseSharedDisksAsync(steps.Select(step => step.Plan).OfType<RestorePlan.Replace>());
+        await RequireSpaceAsync(steps, url);
+        if (key is null)
+        {
+            kept.AddRange(await BeginAsync(node));
+        }
+        try
+        {
+            guest = await ReplaceAsync(node, steps, url, guest);
+        }
+        catch (Exception)
+        {
+            context.Note($"guest '{name}' cannot start until you repeat the command");
+            throw;
+        }
+        await source.DefineAsync(node, guest);
+        return guest with { Kept = [.. kept.Concat(guest.Kept ?? []).Distinct()] };
+    }
+
+    /// <returns>The name of a domain that does not respond.</returns>
+    async Task<string?> ReadDomainsAsync(string? url)
+    {
+        var chosen = url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
+        var others = await RestoreTarget.OthersAsync(context, chosen);
+        domains = [.. others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>().Where(domain => !domain.IsLocal)];
+        if (domains is [])
+        {
+            throw Refusal.Unavailable("no shared domain of this host responds. See 'spm domain list'.");
+        }
+        return others.FirstOrDefault(other => other.Value is null)?.Domain.Name;
+    }
+
+    /// <returns>The files in which the node has kept the present definition and firmware.</returns>
+    async Task<IReadOnlyList<string>> BeginAsync(NodeClient node)
+    {
+        var reply = await node.StepAsync(new(DefinitionAction.BeginRollback, uuid, Data: archive.Format()));
+        var attempt = GuestRecord.Parse(reply.Data)?.Run ?? Guid.NewGuid();
+        key = $"{attempt}";
+        return reply.Guest?.Kept ?? [];
+    }
+
+    /// <summary>The attempt may be repeated with another checkpoint, so the key also depends on the backup.</summary>
+    string KeyOf(ArchivedDisk disk) => GuestSource.KeyOf($"{key} {disk.Image} {disk.Id}");
+
+    async Task EndUploadsAsync()
+    {
+        var formerUuids = archive.Disks.Select(disk => source.ManifestOf(disk)!.Volume).OfType<string>();
+        foreach (var domain in domains)
+        {
+            await using var node = context.Connect(domain.Url!);
+            // A disk that is gone returns under its former volume UUID.
+            var absent = formerUuids.Except(domain.Volumes.Select(volume => volume.Volume));
+            await GuestSource.EndUploadsAsync(node, [.. archive.Disks.Select(KeyOf), .. absent]);
+        }
+    }
+
+    RestorePlan? PlanOf(ArchivedDisk disk, string? silent)
+    {
+        if (Completed(disk) is not null)
+        {
+            return null;
+        }
+        var isReadOnly = PortableXml.WritableDisks(archive.Definition).All(one => one.Target != disk.Target);
+        return RollbackPlan.For(source.ManifestOf(disk)!, isReadOnly, domains, silent);
+    }
+
+    VolumeReply? Completed(ArchivedDisk disk) => domains.SelectMany(domain => domain.Volumes).FirstOrDefault(volume =>
+        key is not null && volume.State == "ready" && VolumePart.IsTop(volume) && GuestSource.HasKey(volume.Volume, KeyOf(disk)));
+
+    /// <summary>A disk may have been given to another guest since the backup.</summary>
+    async Task RefuseSharedDisksAsync(IEnumerable<RestorePlan.Replace> replacements)
+    {
+        foreach (var inDomain in replacements.GroupBy(one => one.Home, one => one.Disk))
+        {
+            await using var node = context.Connect(inDomain.Key.Url!);
+            var others = (await GuestLookup.ReadAsync(context, node, DiskSummary.Of(inDomain.Key.Volumes)))
+                .Where(user => user.Uuid != archive.Definition.Uuid).ToList();
+            foreach (var disk in inDomain)
+            {
+                if (others.Find(user => user.Disks.Any(used => used.Volume == disk.Volume)) is { } user)
+                {
+                    throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user.Name}' uses it too. "
+                        + "Detach it there, or restore a copy with --name.");
+                }
+            }
+        }
+    }
+
+    RestoreTarget HomeOf(ArchivedDisk disk, RestorePlan plan, string? url)
+    {
+        if (plan is RestorePlan.Replace replace)
+        {
+            return replace.Home;
+        }
+        // An interrupted replacement leaves the disk's snapshots without a top.
+        var backup = source.ManifestOf(disk)!;
+        return domains.Find(domain => domain.Volumes.Any(volume => volume.Image == (backup.Disk ?? backup.Image)))
+            ?? domains.Find(domain => url is null && domain.Domain.Domain == backup.Domain) ?? domains[0];
+    }
+
+    async Task RequireSpaceAsync(List<(ArchivedDisk Disk, RestorePlan? Plan)> steps, string? url)
+    {
+        foreach (var inDomain in steps.Where(step => step.Plan is not null).GroupBy(step => HomeOf(step.Disk, step.Plan!, url)))
+        {
+            var bytes = 0L;
+            foreach (var (disk, plan) in inDomain)
+            {
+                var format = plan is RestorePlan.Replace replace ? replace.Disk.Format : source.ManifestOf(disk)!.Format;
+                bytes += await source.MeasureAsync(disk, format, inDomain.Key.Domain);
+            }
+            RestoreSpace.Require(name, bytes, inDomain.Key.Domain);
+        }
+    }
+
+    async Task<DefinitionReply> ReplaceAsync(
+        NodeClient node, List<(ArchivedDisk Disk, RestorePlan? Plan)> steps, string? url, DefinitionReply before)
+    {
+        Dictionary<string, VolumeReply> restored = [];
+        foreach (var (disk, plan) in steps)
+        {
+            if (plan is not null)
+            {
+                using var content = await source.OpenAsync(disk);
+                var restore = new DiskRestore(context, source.ManifestOf(disk)!, content, alias: null, format: null)
+                {
+                    NewUuid = () => GuestSource.NewUuid(KeyOf(disk)),
+                };
+                restored[disk.Target] = await restore.ExecuteAsync(plan, HomeOf(disk, plan, url));
+            }
+            else if (Completed(disk) is { } volume)
+            {
+                restored[disk.Target] = volume;
+            }
+        }
+        List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
+        var data = source.Connect(archive.Definition, restored, volumes, isCopy: false);
+        var after = (await node.StepAsync(new(DefinitionAction.EndRollback, uuid, Data: data))).Guest!;
+        foreach (var id in before.Disks.Except(after.Disks))
+        {
+            var alias = volumes.Find(volume => (volume.Disk ?? volume.Image) == id && VolumePart.IsTop(volume))?.Alias;
+            context.Note($"the disk '{alias ?? id}' is not part of the backup, so it is detached from the guest, and stays in the pool");
+        }
+        return after;
+    }
+}

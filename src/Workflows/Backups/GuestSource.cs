@@ -1,0 +1,160 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>A guest's archive with its disks' backups, and the steps that both kinds of guest restore share.</summary>
+sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredArchive stored, GuestArchive archive)
+{
+    public GuestArchive Archive => archive;
+
+    /// <param name="place">A backup directory, or the folder of one of its checkpoints.</param>
+    /// <inheritdoc cref="GuestArchives.Find"/>
+    public static GuestSource Find(WorkflowContext context, string place, string guest, string? checkpoint)
+    {
+        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(place == "" ? "." : place));
+        if (File.Exists(GuestArchives.PathOf(path, guest)) && Path.GetDirectoryName(path) is { } parent)
+        {
+            // The increments in a checkpoint's folder depend on its siblings.
+            (path, checkpoint) = (parent, checkpoint ?? Path.GetFileName(path));
+        }
+        var catalog = new BackupCatalog(path, PlainFile.OpenImage);
+        var (stored, archive) = GuestArchives.Find(catalog, guest, checkpoint);
+        context.Note($"restoring {stored.File}");
+        return new GuestSource(context, catalog, stored, archive);
+    }
+
+    /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>
+    public static string KeyOf(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..12];
+
+    public static string NewUuid(string key) => $"{Guid.NewGuid()}"[..^key.Length] + key;
+
+    public static bool HasKey(string volume, string key) => volume.EndsWith(key, StringComparison.Ordinal);
+
+    /// <summary>The SPM would keep the upload of a killed run, with its space and its alias, until it times out.</summary>
+    public static async Task EndUploadsAsync(NodeClient node, IReadOnlyList<string> keys)
+    {
+        foreach (var task in await node.TasksAsync())
+        {
+            if (!task.HasEnded && keys.Any(key => HasKey(task.Volume, key)))
+            {
+                await node.EndTaskAsync(task.Task);
+            }
+        }
+    }
+
+    /// <returns>Null if the backup is missing.</returns>
+    public BackupManifest? ManifestOf(ArchivedDisk disk) => stored.BackupOf(disk, catalog)?.Manifest;
+
+    /// <exception cref="Refusal">A disk cannot be restored.</exception>
+    public async Task VerifyAsync()
+    {
+        if (await GuestArchives.DiskProblemAsync(stored, catalog, readsData: true, context.Stop) is { } problem)
+        {
+            throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
+        }
+        WarnOfInstants();
+    }
+
+    /// <summary>Opens a disk's content, after <see cref="VerifyAsync"/>.</summary>
+    public async Task<ImageSource> OpenAsync(ArchivedDisk disk)
+    {
+        var backup = stored.BackupOf(disk, catalog)!;
+        var content = await LayeredDisk.OpenAsync(catalog.ChainOf(backup).Select(link => link.File), PlainFile.OpenImage);
+        return new ImageSource(backup.File, DiskFormat.Raw, content, content.SizeBytes);
+    }
+
+    /// <inheritdoc cref="RestoreSpace.BytesOf"/>
+    public async Task<long> MeasureAsync(ArchivedDisk disk, string? format, DomainReply domain)
+    {
+        using var content = await OpenAsync(disk);
+        return RestoreSpace.BytesOf(content.File, format == "raw", domain);
+    }
+
+    /// <summary>The archive with a definition that names the restored disks.</summary>
+    /// <param name="restored">The restored disks, by target.</param>
+    /// <param name="volumes">The volumes of the host's domains.</param>
+    /// <param name="isCopy">The guest is restored beside its original.</param>
+    public byte[] Connect(DomainXml definition, Dictionary<string, VolumeReply> restored, List<VolumeReply> volumes, bool isCopy)
+    {
+        var connected = PortableXml.Edit(definition, copy =>
+        {
+            foreach (var disk in copy.Disks.ToList())
+            {
+                if (disk.Element.Element("source") is not { } source)
+                {
+                    continue;
+                }
+                if (restored.TryGetValue(disk.Target, out var volume))
+                {
+                    source.ReplaceAttributes(new XAttribute("image", volume.Image));
+                    source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
+                }
+                else
+                {
+                    KeepOrRemove(disk, source, volumes, isCopy);
+                }
+            }
+        });
+        return (archive with { Definition = connected }).Format();
+    }
+
+    public async Task DefineAsync(NodeClient node, DefinitionReply guest)
+    {
+        try
+        {
+            await node.StepAsync(new(DefinitionAction.Define, $"{guest.Uuid}"));
+        }
+        catch (Refusal failed)
+        {
+            context.Warn($"the guest is not defined in this host's libvirt yet: {failed.Message}");
+        }
+    }
+
+    /// <summary>H13: compares the times, because equal checkpoint names do not prove one instant.</summary>
+    void WarnOfInstants()
+    {
+        var writable = PortableXml.WritableDisks(archive.Definition).Select(disk => disk.Target);
+        var backups = archive.Disks.IntersectBy(writable, disk => disk.Target).ToDictionary(disk => disk.Target, disk => ManifestOf(disk)!);
+        if (backups.Values.DistinctBy(backup => backup.Taken).Count() < 2)
+        {
+            return;
+        }
+        var times = string.Join(", ", backups.Select(one => $"{one.Key} at {one.Value.Taken:yyyy-MM-dd HH:mm:ss} UTC"));
+        var isPerDomain = backups.Values.GroupBy(backup => backup.Domain).All(same => same.DistinctBy(one => one.Taken).Count() == 1);
+        context.Warn($"the disks were backed up at different times: {times}{(isPerDomain ? ". They are consistent only per domain" : "")}");
+    }
+
+    static bool Exists(DomainDisk disk, string? image, List<VolumeReply> volumes)
+    {
+        if (image is not null)
+        {
+            return volumes.Exists(one => one.Image == image || one.Volume == image);
+        }
+        return disk.ReadOnly && (disk.Layers[0].Type is not ("file" or "block") || Path.Exists(disk.Layers[0].Path));
+    }
+
+    /// <summary>A disk without a backup stays if it still exists, unless a copy would share it with the original for writing.</summary>
+    void KeepOrRemove(DomainDisk disk, XElement source, List<VolumeReply> volumes, bool isCopy)
+    {
+        var image = PortableXml.ImageOf(disk)?.ToString();
+        if (image is null && disk.Layers is [])
+        {
+            return;
+        }
+        var lack = $"{disk.Target} ({PortableXml.AliasOf(disk) ?? image ?? disk.Layers[0].Path}) is not in the backup";
+        if (!Exists(disk, image, volumes) || isCopy && !disk.ReadOnly)
+        {
+            context.Warn($"{lack}, so the guest is restored without it");
+            (disk.IsCdrom ? source : disk.Element).Remove();
+        }
+        else if (!disk.ReadOnly)
+        {
+            context.Warn($"{lack}, so it keeps its present content");
+        }
+    }
+}

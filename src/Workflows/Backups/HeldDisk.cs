@@ -1,0 +1,58 @@
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>The download of a stopped disk. No guest can start on the disk while it is open.</summary>
+sealed class HeldDisk : IAsyncDisposable
+{
+    const int SectorBytes = 512;
+
+    /// <summary>The SPM closes a download after 15 minutes without a read, and the guest's other disks may take longer.</summary>
+    static readonly TimeSpan ReadInterval = TimeSpan.FromMinutes(5);
+
+    readonly CancellationTokenSource closing = new();
+    readonly Task keepingOpen;
+
+    HeldDisk(RemoteDisk content, string? version, TimeProvider clock)
+    {
+        (Content, Version) = (content, version);
+        keepingOpen = KeepOpenAsync(clock);
+    }
+
+    public RemoteDisk Content { get; }
+
+    /// <inheritdoc cref="BackupManifest.ContentVersion"/>
+    public string? Version { get; }
+
+    public static async Task<HeldDisk> OpenAsync(WorkflowContext context, BackupDisk disk)
+    {
+        await using var node = context.Connect(disk.Url);
+        var download = await node.BeginDownloadAsync(disk.Top.Volume, new RequestIds(0, Guid.NewGuid()).Next());
+        return new HeldDisk(new RemoteDisk(context.Connect(disk.Url), download, $"disk '{disk.Name}'"), download.Version, context.Clock);
+    }
+
+    /// <exception cref="Refusal">The download was closed, for example by a failover, so a guest may have written to the disk.</exception>
+    public Task ConfirmAsync(CancellationToken stop) => Content.ReadAsync(0, new byte[Math.Min(SectorBytes, Content.SizeBytes)], stop);
+
+    public async ValueTask DisposeAsync()
+    {
+        await closing.CancelAsync();
+        await keepingOpen;
+        await Content.DisposeAsync();
+        closing.Dispose();
+    }
+
+    async Task KeepOpenAsync(TimeProvider clock)
+    {
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(ReadInterval, clock, closing.Token);
+                await ConfirmAsync(closing.Token);
+            }
+        }
+        catch (Exception ended) when (ended is OperationCanceledException or Refusal)
+        {
+            // The copy reports a download that was lost.
+        }
+    }
+}

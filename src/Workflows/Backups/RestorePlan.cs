@@ -1,0 +1,96 @@
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>What the restore of a disk does. It depends only on the backup, the options and the domains' volumes.</summary>
+abstract record RestorePlan
+{
+    /// <param name="alias">From <c>--alias</c>: the new disk's name or, in place, the disk to replace.</param>
+    /// <param name="chosen">The domain that the user has named.</param>
+    /// <param name="others">The host's other domains that respond.</param>
+    /// <param name="silent">The name of an attached domain that does not respond.</param>
+    /// <exception cref="Refusal">The backup cannot be restored with these options.</exception>
+    public static RestorePlan For(
+        BackupManifest backup, string? alias, bool inPlace, RestoreTarget? chosen, IReadOnlyList<RestoreTarget> others, string? silent)
+    {
+        if (inPlace && FindDisk(backup, alias, chosen is null ? others : [chosen]) is { } found)
+        {
+            return found;
+        }
+        List<VolumeReply> volumes = [.. chosen?.Volumes ?? [], .. others.SelectMany(domain => domain.Volumes)];
+        var obstacle = ObstacleToId(backup, volumes, silent);
+        if (inPlace && obstacle is not null)
+        {
+            throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
+                + "Name the disk to replace with --alias and --domain, or omit --in-place.");
+        }
+        if (alias is not null)
+        {
+            DiskCatalog.RefuseTakenName(alias, null, volumes);
+        }
+        return obstacle is null ? Recreate.Of(backup, alias, volumes) : new NewDisk(obstacle);
+    }
+
+    /// <summary>Two disks with one id would have the same path.</summary>
+    /// <returns>Why the restored disk cannot have the original's id, or null.</returns>
+    public static string? ObstacleToId(BackupManifest backup, List<VolumeReply> volumes, string? silent)
+    {
+        if (volumes.Find(one => backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
+        {
+            return $"'{there.Alias ?? there.Volume}' has the original's image UUID";
+        }
+        return silent is null ? null : $"the original may still exist in domain '{silent}', which is attached but does not respond";
+    }
+
+    /// <remarks>A backup of an earlier release has only the image UUID, which a branch shares with its original.</remarks>
+    static Replace? FindDisk(BackupManifest backup, string? alias, IReadOnlyList<RestoreTarget> domains)
+    {
+        bool Matches(VolumeReply top)
+        {
+            if (alias is not null)
+            {
+                return top.Alias == alias || top.Volume == alias;
+            }
+            return backup.IsOf(top) && (top.Alias == backup.Alias || top.Volume == backup.Volume);
+        }
+
+        var found = domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches), (home, top) => new Replace(home, top))
+            .ToList();
+        if (found.Count > 1)
+        {
+            throw Refusal.Invalid($"several disks match: {string.Join(", ", found.Select(one => one.Disk.Volume))}. "
+                + "Give the UUID of the one to replace to --alias.");
+        }
+        if (found is not [var only])
+        {
+            return null;
+        }
+        if (only.Disk.Format == "tree")
+        {
+            throw Refusal.Invalid($"'{alias}' is a container's tree, not a disk.");
+        }
+        if (only.Disk.Protected == true)
+        {
+            throw DiskProtection.Refuse(only.Disk.Alias, only.Disk.Volume, "cannot be replaced");
+        }
+        return only;
+    }
+
+    /// <summary>An existing disk gets the backup's content, and its previous content is kept.</summary>
+    public sealed record Replace(RestoreTarget Home, VolumeReply Disk) : RestorePlan;
+
+    /// <summary>The original is gone, and returns under its id.</summary>
+    /// <param name="Alias">Null if the original had none, or another disk has taken it.</param>
+    /// <param name="TakenUuids">The UUIDs of the existing volumes.</param>
+    public sealed record Recreate(string? Alias, IReadOnlySet<string> TakenUuids) : RestorePlan
+    {
+        public static Recreate Of(BackupManifest backup, string? alias, List<VolumeReply> volumes)
+        {
+            var former = volumes.Exists(one => one.Alias == backup.Alias) ? null : backup.Alias;
+            return new(alias ?? former, volumes.Select(one => one.Volume).ToHashSet());
+        }
+    }
+
+    /// <param name="Obstacle">Why the disk cannot have the original's id.</param>
+    public sealed record NewDisk(string Obstacle) : RestorePlan;
+}

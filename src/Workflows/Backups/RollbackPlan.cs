@@ -1,0 +1,44 @@
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>What an in-place restore of a guest does with one disk.</summary>
+static class RollbackPlan
+{
+    /// <param name="domains">The host's shared domains that respond.</param>
+    /// <param name="silent">The name of an attached domain that does not respond.</param>
+    /// <param name="isReadOnly">The guest only reads the disk, which others may use too.</param>
+    /// <returns>Null if the disk stays as it is.</returns>
+    /// <exception cref="Refusal">The disk cannot be restored in place.</exception>
+    public static RestorePlan? For(BackupManifest backup, bool isReadOnly, IReadOnlyList<RestoreTarget> domains, string? silent)
+    {
+        List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
+        if (RestorePlan.ObstacleToId(backup, volumes, silent) is not { } obstacle)
+        {
+            return RestorePlan.Recreate.Of(backup, alias: null, volumes);
+        }
+        if (isReadOnly)
+        {
+            return null;
+        }
+        var home = domains.FirstOrDefault(domain => domain.Volumes.Any(volume => backup.IsOf(volume) && VolumePart.IsTop(volume)));
+        if (home is null)
+        {
+            throw Refusal.NotFound($"the disk '{backup.Alias ?? backup.Image}' was not found, and {obstacle}. Nothing was changed.");
+        }
+        var disk = home.Volumes.First(volume => backup.IsOf(volume) && VolumePart.IsTop(volume));
+        var what = $"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced";
+        if (disk.Protected == true)
+        {
+            throw DiskProtection.Refuse(disk.Alias, disk.Volume, "cannot be replaced");
+        }
+        if (disk.ActiveOn is not [])
+        {
+            throw Refusal.Conflict($"{what}: it is active on {string.Join(", ", DiskSummary.HostsOf(disk))}. Shut its guest down first.");
+        }
+        var isBranch = disk.Disk is not null && disk.Disk != disk.Image;
+        if (isBranch || home.Volumes.Count(one => one.Image == disk.Image && VolumePart.IsTop(one)) > 1)
+        {
+            throw Refusal.Conflict($"{what}: it shares its image with a clone. Restore a copy of the guest with --name.");
+        }
+        return new RestorePlan.Replace(home, disk);
+    }
+}

@@ -1,0 +1,200 @@
+using OvirtSpm.Workflows.Backups;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+/// <summary>Backups of whole guests, on a host with two domains.</summary>
+public sealed class GuestBackupTests : IAsyncLifetime
+{
+    BackupWorld world = null!;
+
+    public async ValueTask InitializeAsync() => world = await BackupWorld.StartAsync();
+
+    public ValueTask DisposeAsync() => world.DisposeAsync();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task H13_a_stopped_guest_that_tries_to_start_at_every_request_is_saved_at_one_instant(bool isManual)
+    {
+        var guest = await world.AddGuestAsync("vm", 0, 0, 1);
+        var command = new TestCommand(world.Nodes);
+        // The domains are surveyed concurrently, and a start would then be seen half done.
+        command.BeforeRequest = () => command.Sent.Contains("GET /v1/backup-locations") ? world.WriteAsync(guest) : Task.CompletedTask;
+
+        await world.BackUpAsync(isManual ? world.Manual("mon", "vm") : world.Nightly("mon"), command.Context);
+
+        await world.RestoreAsync("vm", "copy");
+        Assert.Single((await world.ReadAsync("copy")).Distinct());
+        Assert.DoesNotContain(world.Notes, note => note.StartsWith("warning", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task H13_a_running_guest_in_two_domains_gets_one_checkpoint_and_both_commands_name_the_limit()
+    {
+        var guest = await world.AddGuestAsync("vm", 0, 0, 1);
+        await world.TryStartAsync(guest);
+
+        await world.BackUpAsync(world.Nightly("mon"));
+
+        Assert.Contains(world.Notes, note => note.Contains("consistent only per domain"));
+        Assert.Equal(["mon"], world.Catalog.All.Select(one => one.Manifest.Checkpoint).Distinct());
+        Assert.Equal(["vda", "vdb", "vdc"], Assert.Single(await world.Inspect().GuestsAsync(readsData: false)).Disks);
+        await world.RestoreAsync("vm", "copy");
+        Assert.Contains(world.Notes, note => note.Contains("different times") && note.Contains("consistent only per domain"));
+    }
+
+    [Fact]
+    public async Task H13_the_firmware_of_a_running_guest_is_read_before_its_disks_are_copied()
+    {
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.TryStartAsync(guest);
+        var request = world.Nightly("mon");
+
+        await world.BackUpAsync(request with
+        {
+            CopyExport = async (export, _, writer, path, _, stop) =>
+            {
+                await world.WriteAsync(guest);
+                return await ModelQemu.CopyAsync(export, writer, path, stop);
+            },
+        });
+
+        await world.RestoreAsync("vm", "copy");
+        await world.AssertReadsAsync("copy", 1, 1);
+    }
+
+    [Theory]
+    [InlineData("a disk is corrupt")]
+    [InlineData("a domain is silent")]
+    public async Task H14_after_a_failure_the_other_disks_are_saved_without_an_archive_and_the_last_archive_stays(string failure)
+    {
+        var guest = await world.AddGuestAsync("vm", 0, 1);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await world.WriteAsync(guest);
+        var command = new TestCommand(world.Nodes);
+        if (failure == "a disk is corrupt")
+        {
+            world.Content.Unreadable.Add((await world.TopsAsync())[guest.Disks["vdb"]].Top.Volume);
+        }
+        else
+        {
+            world.Nodes[1].Intercept = request => request is GetDomainRequest ? throw Refusal.Unavailable("no storage.") : null;
+        }
+
+        var outcome = await world.TryBackUpAsync(world.Nightly("tue") with { Keep = 1, FullEvery = 1 }, command.Context);
+
+        world.Nodes[1].Intercept = _ => null;
+        Assert.Single(outcome.Failures);
+        Assert.Equal("vm-0", Assert.Single(outcome.Written).Alias);
+        Assert.Contains(command.Notes, note => note.Contains("has no archive"));
+        await world.VerifyAsync();
+        await world.RestoreAsync("vm", "copy");
+        await world.AssertReadsAsync("copy", 1, 1, 1);
+    }
+
+    [Fact]
+    public async Task H14_verify_reports_an_archive_whose_disk_has_lost_its_backup()
+    {
+        await world.AddGuestAsync("vm", 0, 1);
+        await world.BackUpAsync(world.Nightly("mon"));
+        Array.ForEach(Directory.GetFiles($"{world.Backups}/mon", "vm-1-*"), File.Delete);
+
+        await Assert.ThrowsAsync<Refusal>(world.VerifyAsync);
+
+        Assert.Contains("vdb cannot be restored", Assert.Single(await world.Inspect().GuestsAsync(readsData: false)).Problem);
+    }
+
+    [Fact]
+    public async Task Two_guests_of_one_name_keep_their_own_archives()
+    {
+        await world.AddGuestAsync("web", 0);
+        var second = await world.AddGuestAsync("web", 1);
+        await world.BackUpAsync(world.Nightly("mon"));
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("web", "copy"));
+
+        Assert.Contains($"{second.Uuid}", refused.Message);
+        await world.RestoreAsync($"{second.Uuid}", "copy");
+        await world.AssertReadsAsync("copy", 2, 2);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task R52_the_archive_of_a_guest_on_a_branch_finds_the_disk_by_its_id(bool isEarlierRelease)
+    {
+        var (original, node) = (await world.AddGuestAsync("vm", 0), world.Nodes[0]);
+        await node.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "vm-0" });
+        var branch = await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "trial", Parent: "vm-0@monday"));
+        var lab = await world.AddGuestAsync("lab");
+        lab.Disks["vda"] = branch.Disk!;
+        await world.WriteAsync(lab);
+        await world.WriteAsync(original);
+        world.IsEarlierRelease = isEarlierRelease;
+
+        await world.BackUpAsync(world.Nightly("mon"));
+
+        await world.RestoreAsync("lab", "lab2");
+        await world.RestoreAsync("vm", "vm2");
+        await world.AssertReadsAsync("lab2", 3, 3);
+        await world.AssertReadsAsync("vm2", 4, 4);
+    }
+
+    [Fact]
+    public async Task A_backup_of_one_disk_refers_to_the_newest_backup_of_the_other_and_the_restore_warns()
+    {
+        var guest = await world.AddGuestAsync("vm", 0, 0);
+        await world.BackUpAsync(world.Manual("mon", null, "vm-0"), domain: 0);
+        await world.WriteAsync(guest);
+        await world.BackUpAsync(world.Manual("mon", null, "vm-1"), domain: 0);
+
+        await world.RestoreAsync("vm", "copy");
+
+        await world.AssertReadsAsync("copy", 1, 2, 2);
+        Assert.Contains(world.Notes, note => note.Contains("different times"));
+    }
+
+    [Fact]
+    public async Task A_backup_names_an_excluded_disk_and_firmware_that_it_lacks()
+    {
+        await world.AddGuestAsync("vm", 0, 0);
+        world.ExportWarnings.Add("its TPM cannot be located");
+
+        await world.BackUpAsync(world.Nightly("mon") with { Excluded = ["vm-1"] });
+
+        Assert.Contains(world.Notes, note => note.Contains("vdb of guest 'vm' was not saved"));
+        Assert.Contains("warning: its TPM cannot be located", world.Notes);
+    }
+
+    [Fact]
+    public async Task A_disk_that_gets_a_snapshot_during_the_run_is_saved_with_its_new_top()
+    {
+        var guest = await world.AddGuestAsync("vm", 0);
+        var command = new TestCommand(world.Nodes);
+        command.BeforeRequest = async () =>
+        {
+            if (guest.Firmware == 1 && command.Sent.Contains("POST /v1/backups"))
+            {
+                await world.Nodes[0].AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "vm-0" });
+                await world.WriteAsync(guest);
+            }
+        };
+
+        await world.BackUpAsync(world.Nightly("mon"), command.Context);
+
+        await world.RestoreAsync("vm", "copy");
+        await world.AssertReadsAsync("copy", 2, 2);
+    }
+
+    [Fact]
+    public async Task A_damaged_archive_goes_with_the_last_backup_of_its_folder()
+    {
+        await world.AddGuestAsync("vm", 0, 1);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await File.WriteAllTextAsync(GuestArchives.PathOf($"{world.Backups}/mon", "vm"), "torn", TestContext.Current.CancellationToken);
+
+        await world.BackUpAsync(world.Nightly("tue") with { Keep = 1, FullEvery = 1 });
+
+        Assert.False(Directory.Exists($"{world.Backups}/mon"));
+    }
+}

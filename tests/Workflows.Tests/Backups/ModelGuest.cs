@@ -1,0 +1,57 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+/// <summary>A registered guest. Each of its writes puts the next number on all its disks and into its UEFI variables.</summary>
+sealed class ModelGuest(string name, Guid uuid)
+{
+    public string Name => name;
+
+    public Guid Uuid => uuid;
+
+    /// <summary>The disks' ids, by target.</summary>
+    public SortedDictionary<string, string> Disks { get; } = new(StringComparer.Ordinal);
+
+    public int Firmware { get; set; }
+
+    public bool IsRunning { get; set; }
+
+    /// <summary>Set while an in-place restore blocks its starts.</summary>
+    public Guid? Rollback { get; set; }
+
+    public static ModelGuest Of(GuestArchive archive)
+    {
+        var guest = new ModelGuest(archive.Definition.Name, archive.Definition.Uuid);
+        guest.Take(archive);
+        return guest;
+    }
+
+    public void Take(GuestArchive archive)
+    {
+        Firmware = BitConverter.ToInt32(archive.Firmware.Files["nvram"]);
+        Disks.Clear();
+        foreach (var disk in PortableXml.WritableDisks(archive.Definition))
+        {
+            Disks[disk.Target] = $"{PortableXml.IdOf(disk)}";
+        }
+    }
+
+    public DefinitionReply Describe()
+    {
+        var state = IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped;
+        return new(name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values]);
+    }
+
+    /// <param name="imageOf">The image of a disk's id.</param>
+    public GuestArchive Export(Func<string, string> imageOf)
+    {
+        var disks = Disks.Select(disk =>
+        {
+            var branch = imageOf(disk.Value) == disk.Value ? "" : $" branch='yes' disk='{disk.Value}'";
+            return $"<disk type='file' device='disk'><source image='{imageOf(disk.Value)}'{branch}/><target dev='{disk.Key}'/></disk>";
+        });
+        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><devices>{string.Concat(disks)}</devices></domain>";
+        return new(DomainXml.Parse(xml), new FirmwareState([new("nvram", BitConverter.GetBytes(Firmware))]));
+    }
+}

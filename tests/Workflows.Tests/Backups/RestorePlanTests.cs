@@ -1,0 +1,88 @@
+using OvirtSpm.Workflows.Backups;
+using static OvirtSpm.Workflows.Tests.Backups.Samples;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+public sealed class RestorePlanTests
+{
+    static readonly VolumeReply db = Disk(1, "db");
+
+    [Theory]
+    [InlineData("gone", null, false, "recreate as db")]
+    [InlineData("gone", null, true, "recreate as db")]
+    [InlineData("gone", "shop", false, "recreate as shop")]
+    [InlineData("only snapshots", null, true, "recreate as db")]
+    [InlineData("only a branch", null, false, "recreate as db")]
+    [InlineData("name taken", null, false, "recreate as ")]
+    [InlineData("name taken", "db", false, "Conflict")]
+    [InlineData("name taken", "db", true, "replace 00000066")]
+    [InlineData("exists", null, false, "new disk: 'db' has the original's image UUID")]
+    [InlineData("template", null, false, "new disk: 'db' has the original's image UUID")]
+    [InlineData("silent domain", null, false, "new disk: the original may still exist in domain 'nas'")]
+    [InlineData("silent domain", null, true, "NotFound")]
+    [InlineData("exists", null, true, "replace 00000065")]
+    [InlineData("renamed", null, true, "replace 00000065")]
+    [InlineData("renamed and snapshotted", null, true, "NotFound")]
+    [InlineData("protected", null, true, "Conflict")]
+    [InlineData("tree", "db", true, "Invalid")]
+    [InlineData("two of the name", "db", true, "Invalid")]
+    public void A_disk_is_recreated_copied_replaced_or_refused(string state, string? alias, bool inPlace, string expected) =>
+        Assert.StartsWith(expected, Outcome(() => RestorePlan.For(Manifest(db), alias, inPlace, null, [TargetOf(state)], SilentOf(state))));
+
+    [Fact]
+    public void In_place_looks_only_in_the_domain_that_the_user_has_named() =>
+        Assert.Equal("NotFound", Outcome(() => RestorePlan.For(Manifest(db), null, inPlace: true, Target(), [Target(db)], null)));
+
+    [Theory]
+    [InlineData("exists", false, "replace 00000065")]
+    [InlineData("renamed and snapshotted", false, "replace 00000032")]
+    [InlineData("exists", true, "keep")]
+    [InlineData("template", true, "keep")]
+    [InlineData("gone", true, "recreate as db")]
+    [InlineData("only snapshots", false, "recreate as db")]
+    [InlineData("name taken", false, "recreate as ")]
+    [InlineData("template", false, "NotFound")]
+    [InlineData("silent domain", false, "NotFound")]
+    [InlineData("protected", false, "Conflict")]
+    [InlineData("active", false, "Conflict")]
+    [InlineData("has a branch", false, "Conflict")]
+    public void A_disk_of_a_guest_is_rolled_back_by_its_id(string state, bool isReadOnly, string expected) =>
+        Assert.Equal(expected, Outcome(() => RollbackPlan.For(Manifest(db), isReadOnly, [TargetOf(state)], SilentOf(state))));
+
+    static string? SilentOf(string state) => state == "silent domain" ? "nas" : null;
+
+    static RestoreTarget TargetOf(string state) => state switch
+    {
+        "exists" => Target(db),
+        "active" => Target(db with { ActiveOn = [Other] }),
+        "protected" => Target(db with { Protected = true }),
+        "tree" => Target(db with { Format = "tree" }),
+        "template" => Target(db with { Role = "template", Part = VolumePart.Template }),
+        "renamed" => Target(db with { Alias = "shop" }),
+        "renamed and snapshotted" => Target(db with { Alias = "shop", Volume = Id(50) }),
+        "only snapshots" => Target(db with { Alias = "db@monday", Part = VolumePart.Retired }),
+        "only a branch" => Target(Disk(2, "trial") with { Image = db.Image }),
+        "has a branch" => Target(db, Disk(2, "trial") with { Image = db.Image }),
+        "name taken" => Target(Disk(2, "db")),
+        "two of the name" => Target(db, Disk(2, "db")),
+        _ => Target(),
+    };
+
+    static string Outcome(Func<RestorePlan?> decide)
+    {
+        try
+        {
+            return decide() switch
+            {
+                RestorePlan.Replace replace => $"replace {replace.Disk.Volume[..8]}",
+                RestorePlan.Recreate recreate => $"recreate as {recreate.Alias}",
+                RestorePlan.NewDisk copy => $"new disk: {copy.Obstacle}",
+                _ => "keep",
+            };
+        }
+        catch (Refusal refused)
+        {
+            return $"{refused.Code}";
+        }
+    }
+}
