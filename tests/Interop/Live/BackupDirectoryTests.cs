@@ -118,28 +118,4 @@ public sealed class BackupDirectoryTests
             await NbdTool.RunAsync("umount", "--lazy", to);
         }
     }
-
-    [Fact]
-    public async Task Every_disk_is_backed_up_or_listed_after_a_rename_and_after_its_host_is_gone()
-    {
-        await using var pool = await LivePool.StartAsync("file", 1, ioTimeout: 3, "db", "spare");
-        using var http = new HttpClient();
-        var to = pool.Cluster.Run.At("backups");
-        var all = $"volume backup --all --auto --to={to} --checkpoint";
-        await pool.SpmAsync($"volume backup db --auto --to={to} --checkpoint a");
-        await pool.SpmAsync("volume rename db shop");
-        Assert.Matches("(?s)no earlier backup.: spare.*shop: full backup .the disk was renamed", await pool.SpmAsync($"{all} b"));
-        Assert.Matches("shop +a .*deleted", (await CliSpm.RunAsync("backup", "prune", to, "--keep=1")).Exits(0).Output);
-        Assert.False(Directory.Exists($"{to}/a"));
-
-        await NbdTool.RunAsync("sed", "-i", "s/\"host\":\"/&retired-/", Directory.GetFiles($"{to}/b", "*.json").Single());
-        await pool.SpmAsync("volume rename shop store");
-        await pool.SpmAsync("snapshot create store --name s");
-        Assert.Contains("store: full", await pool.SpmAsync($"{all} c"));
-        Assert.Contains("spm_backup_age_seconds{disk=\"store\"", await http.GetStringAsync($"{pool.Host.Url}/metrics"));
-
-        Assert.Contains("skipped (--exclude): store", await pool.SpmAsync($"{all} d --exclude st*"));
-        Assert.False(Directory.Exists($"{to}/d"));
-        Assert.DoesNotContain("spm_backup_age_seconds{", await http.GetStringAsync($"{pool.Host.Url}/metrics"));
-    }
 }

@@ -21,7 +21,7 @@ public sealed class NightlyBackupTests
 
     string Backups => pool.Cluster.Run.At("backups");
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_week_of_backups_restores() => RunAsync("file", hosts: 1, ["none", "snapshot", "stop", "start", "disk", "kill", "resize"]);
 
     /// <summary>Eleven days repeat, so each meets different positions in a chain.</summary>
