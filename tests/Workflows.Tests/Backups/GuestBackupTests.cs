@@ -191,13 +191,13 @@ public sealed class GuestBackupTests : IAsyncLifetime
     [Fact]
     public async Task A_renamed_disk_keeps_its_series_and_its_metric_until_it_is_excluded()
     {
-        var (node, guest) = (world.Nodes[0], await world.AddGuestAsync("vm", 0));
+        await world.AddGuestAsync("vm", 0);
+        var node = world.Nodes[0];
         using var meter = new Meter("test");
         node.Backups = new BackupAges(Directory.CreateDirectory(world.At("state")).FullName, Guid.Empty, meter, TimeProvider.System);
         async Task<string> MeasuredAsync() =>
             string.Concat(node.Backups.Record(new(null, false), await node.VolumesAsync()).Select(one => one.Disk));
         await world.BackUpAsync(world.Nightly("mon"));
-        world.Guests.Remove(guest);
         await node.AskAsync(new VolumeChange.Rename("shop") { Volume = "vm-0" });
 
         var outcome = await world.TryBackUpAsync(world.Nightly("tue") with { Keep = 1 });
