@@ -151,6 +151,15 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Equal("vm", Assert.Single(A.Libvirt.Defined).Name);
     }
 
+    [Theory]
+    [InlineData("block", null)]
+    [InlineData("file", "native")]
+    public void Native_AIO_does_not_follow_a_disk_that_has_left_its_device(string type, string? expected)
+    {
+        var xml = Xml("", Disks[0]).Replace("<disk ", $"<disk type='{type}' ").Replace("<driver ", "<driver io='native' ");
+        Assert.Equal(expected, site.Render(A, DomainXml.Parse(xml)).Disks[0].Driver("io"));
+    }
+
     [Fact]
     public void An_export_has_a_disk_that_only_the_running_guest_has()
     {
