@@ -35,7 +35,9 @@ public sealed class BackupWalkTests : IAsyncLifetime
             var guest = guests[random.Next(guests.Length)];
             await StepAsync($"step{step}", guest);
 
-            // H14: nothing but spm has touched the directory, so every archive is complete, and each guest has one.
+            // Nothing but spm has touched the directory, so every archive is complete, and each guest has one.
+            var broken = (await world.Inspect().GuestsAsync(readsData: false)).Find(archive => archive.Problem is not null);
+            Assert.True(broken is null, $"H14: {broken?.File}: {broken?.Problem}");
             await world.VerifyAsync();
             Assert.Subset(world.Catalog.ArchiveFiles.ToHashSet(), manual);
             Assert.Equal(["a", "b"], GuestArchives.In(world.Catalog).Select(archive => archive.Name).Distinct().Order());
@@ -126,20 +128,20 @@ public sealed class BackupWalkTests : IAsyncLifetime
         var isWarned = world.Notes.Any(note => note.Contains("different times"));
         await world.DeleteAsync(world.Guests[^1]);
 
-        // H13: disks of different instants never pass unnoticed.
-        Assert.True(isWarned || numbers[..^1].Distinct().Count() == 1, $"{archive.File} has {string.Join(", ", numbers)}");
+        // Disks of different instants never pass unnoticed.
+        var torn = $"H13: {archive.File} has {string.Join(", ", numbers)}";
+        Assert.True(isWarned || numbers[..^1].Distinct().Count() == 1, torn);
         if (!whole.TryGetValue(archive.File, out var wasRunning))
         {
             return;
         }
         if (!wasRunning)
         {
-            Assert.Single(numbers.Distinct());
-            Assert.False(isWarned);
+            Assert.True(numbers.Distinct().Count() == 1 && !isWarned, torn);
         }
         else if (archive.Name == "a")
         {
-            Assert.Equal(numbers[0], numbers[1]);
+            Assert.True(numbers[0] == numbers[1], torn);
         }
     }
 }

@@ -31,6 +31,21 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H13_an_unchanged_disk_whose_hold_was_lost_is_not_saved()
+    {
+        await world.AddGuestAsync("vm", 0, 1);
+        await world.BackUpAsync(world.Nightly("mon"));
+        var command = new TestCommand(world.Nodes);
+        // The definition is read while both disks are held.
+        command.BeforeRequest = () => command.Sent.Last() == "PUT /v1/definition-steps" ? world.ExpireTransfersAsync() : Task.CompletedTask;
+
+        var outcome = await world.TryBackUpAsync(world.Nightly("tue"), command.Context);
+
+        Assert.Equal((0, 2), (outcome.Written.Count, outcome.Failures.Count));
+        Assert.Single(world.Catalog.ArchiveFiles);
+    }
+
+    [Fact]
     public async Task H13_a_running_guest_in_two_domains_gets_one_checkpoint_and_both_commands_name_the_limit()
     {
         var guest = await world.AddGuestAsync("vm", 0, 0, 1);
