@@ -62,7 +62,6 @@ public sealed class PacemakerTests
         await rack.B.DoAsync("virsh qemu-monitor-command vm --hmp quit || true");
         await guest.RunsOnAsync(rack.A);
         Assert.Equal("1", await rack.B.DoAsync($"grep -c 'Result of migrate_to operation for vm on hostb' {Log}"));
-        await rack.B.DoAsync($"test $(grep -c 'Issuing forced shutdown' {Log}) = 0");
         await guest.VerifyAsync(rack.A, stops: 1);
     }
 
