@@ -24,6 +24,7 @@ sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string?
                     // This command was interrupted between the import and the conversion.
                     return await AskAsync(new VolumeChange.MakeTemplate { Volume = there.Volume });
                 }
+                await RefuseOpenUploadAsync(reader, there.Volume);
             }
         }
         if (asked.Format == "tree")
@@ -37,6 +38,17 @@ sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string?
         var imported = await import.RunAsync(image, request, stop);
         return await CompleteAsync(
             imported, new VolumeChange.MakeTemplate { Volume = imported.Volume }, new DeleteVolumeRequest(imported.Volume));
+    }
+
+    /// <summary>The SPM keeps the upload of a killed command until it times out, and cannot tell it from one that is running.</summary>
+    static async Task RefuseOpenUploadAsync(IStoragePool pool, string volume)
+    {
+        var tasks = pool is NodeClient node ? await node.TasksAsync() : [];
+        if (tasks.FirstOrDefault(task => !task.HasEnded && task.Volume == volume) is { } open)
+        {
+            throw Refusal.Conflict($"template {volume} is being imported. If that command has ended, run "
+                + $"'spm task cancel {Shell.Word(open.Task)}', and repeat this one.");
+        }
     }
 
     async Task<VolumeReply> CompleteAsync(VolumeReply created, IPoolRequest<VolumeReply> finish, IPoolRequest<DeleteVolumeReply> undo)
