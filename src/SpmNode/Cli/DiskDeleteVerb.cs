@@ -28,7 +28,8 @@ static class DiskDeleteVerb
             call.Print(deleted, $"deleted {noun} '{disk.Name}', {SizeText.Format(deleted.FreedBytes)} freed");
             var left = disk.Snapshots is [] ? [] : (await call.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume);
             SnapshotsOf(disk).IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
-                .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard")).ToList().ForEach(CommandContext.Note);
+                .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard"))
+                .ToList().ForEach(CommandContext.Note);
         }).In(DomainScope.Of(reference));
     }
 

@@ -169,7 +169,8 @@ sealed class LunReader(ILun lun) : IStoragePool
         if (domain is not PoolDomain pool)
         {
             // R11: oVirt hosts write no activation maps, so any host in the domain may have any volume active.
-            var hosts = (await HostWatch.HeldAsync(domain)).Select(holder => new ActiveHost(holder.Name, null, ActiveHost.Possible)).ToList();
+            var hosts = (await HostWatch.HeldAsync(domain))
+                .Select(holder => new ActiveHost(holder.Name, null, ActiveHost.Possible)).ToList();
             return _ => hosts;
         }
         var table = await ActivationMaps.ReadAllAsync(pool);
