@@ -143,7 +143,8 @@ run_pool() {
     head -c 4M /dev/urandom >"$work/volumes/lun/disk.raw"
     # shellcheck disable=SC2016 # expanded in the container
     run node2 env "SPM_URL=$url" sh -ec 'cd /lun; test -s /etc/ssl/certs/ca-certificates.crt
-        for tool in xz zstd bzip2 gzip; do $tool <disk.raw >packed; spm disk import packed --format raw --name $tool; done
+        for tool in xz zstd bzip2 gzip; do $tool -k disk.raw; done
+        for suffix in xz zst bz2 gz; do spm disk import disk.raw.$suffix --format raw --name $suffix; done
         spm disk snapshot xz first; spm snapshot delete xz first'
 
     echo "using a host button as a browser does"
