@@ -46,6 +46,23 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H13_a_disk_that_waits_for_its_turn_is_read_before_its_download_would_time_out()
+    {
+        await world.AddGuestAsync("vm", 0);
+        var (clock, read) = (new ManualClock(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var command = new TestCommand(world.Nodes);
+        var context = command.Context with { Clock = clock };
+        var domain = await DomainSurvey.ReadAsync(context, context.Domains.All[0], on: null);
+        await using var held = await HeldDisk.OpenAsync(context, domain.Describe(domain.Disks[0].Top));
+        command.BeforeRequest = () => Task.FromResult(read.TrySetResult());
+
+        clock.Pass(TimeSpan.FromMinutes(14));
+
+        await read.Task.WaitAsync(Hang.Limit);
+        Assert.EndsWith("/content", command.Sent.Last());
+    }
+
+    [Fact]
     public async Task H13_a_running_guest_in_two_domains_gets_one_checkpoint_and_both_commands_name_the_limit()
     {
         var guest = await world.AddGuestAsync("vm", 0, 0, 1);
