@@ -53,6 +53,9 @@ sealed partial class BackupCatalog
     /// <param name="images">Reads only the backups of these images; null for all.</param>
     public BackupCatalog Reread(IReadOnlyList<string>? images) => new(cache, images, known: null);
 
+    /// <inheritdoc cref="BackupListing.Forget"/>
+    public void NoteChange(string folder) => cache.Listing.Forget(folder);
+
     /// <inheritdoc cref="GuestArchives.ReadIndex"/>
     public StoredArchive? IndexOf(string archive)
     {

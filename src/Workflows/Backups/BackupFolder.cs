@@ -93,6 +93,7 @@ sealed class BackupFolder(WorkflowContext context, BackupRequest request, Backup
         }
         var saved = staged.ConvertAll(one => one.Saved);
         Discard();
+        catalog.NoteChange(Location);
         RequireListed(saved);
         return saved;
     }

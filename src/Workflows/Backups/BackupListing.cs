@@ -24,6 +24,9 @@ sealed class BackupListing(string directory, TimeProvider clock)
     public List<string> Files() =>
         [.. Read().Where(entry => !entry.IsFolder && Path.GetFileName(entry.Path.AsSpan())[0] != '.').Select(entry => entry.Path)];
 
+    /// <summary>Call this after changing a folder. On an object store, a folder's time may never change.</summary>
+    public void Forget(string folder) => folders.Remove(Path.GetFileName(folder));
+
     static FileSystemEnumerable<(string Path, bool IsFolder)> Open(string folder) =>
         new(folder, (ref entry) => (entry.ToSpecifiedFullPath(), entry.IsDirectory), everything);
 
@@ -40,7 +43,7 @@ sealed class BackupListing(string directory, TimeProvider clock)
             // Opening the folder makes an NFS client fetch its current time of change.
             using var opened = Open(folder).GetEnumerator();
             var changed = Directory.GetLastWriteTimeUtc(folder);
-            var known = folders.GetValueOrDefault(folder);
+            var known = folders.GetValueOrDefault(Path.GetFileName(folder));
             if (known?.Changed != changed)
             {
                 known = new Contents(changed, clock.GetTimestamp(), IsSettled: false, []);
@@ -51,7 +54,7 @@ sealed class BackupListing(string directory, TimeProvider clock)
                 var isSettled = clock.GetElapsedTime(known.FirstSeen) > tick;
                 known = known with { IsSettled = isSettled, Entries = List(folder) };
             }
-            folders[folder] = known;
+            folders[Path.GetFileName(folder)] = known;
             return known.Entries;
         }
         catch (DirectoryNotFoundException)

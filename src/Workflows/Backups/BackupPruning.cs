@@ -78,6 +78,7 @@ sealed class BackupPruning(WorkflowContext context, int keep, bool isDryRun = fa
         foreach (var archive in plan.UnneededArchives)
         {
             File.Delete(archive.File);
+            catalog.NoteChange(archive.Folder);
         }
         // Delete the newest first, and each manifest after its data, so that the next run can complete an interrupted one.
         foreach (var backup in plan.Unneeded)
@@ -86,6 +87,7 @@ sealed class BackupPruning(WorkflowContext context, int keep, bool isDryRun = fa
             DeleteDamagedArchives(backup, catalog);
             File.Delete(backup.File);
             File.Delete(BackupManifest.PathOf(backup.File));
+            catalog.NoteChange(backup.Folder);
             RemoveIfEmpty(backup.Folder);
         }
     }

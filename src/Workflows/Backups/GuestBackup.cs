@@ -110,6 +110,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             }
         }
         GuestArchives.Write(folder, archive with { Disks = entries });
+        catalog.NoteChange(folder);
         foreach (var warning in warnings)
         {
             context.Warn(warning);

@@ -40,7 +40,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         foreach (var task in await node.TasksAsync())
         {
-            if (!task.HasEnded && keys.Any(key => HasKey(task.Volume, key)))
+            if (task is { Kind: "upload", HasEnded: false } && keys.Any(key => HasKey(task.Volume, key)))
             {
                 await node.EndTaskAsync(task.Task);
             }

@@ -76,6 +76,19 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_restore_does_not_cancel_the_download_of_a_disk_from_an_earlier_restore()
+    {
+        await world.RestoreAsync("vm", "copy");
+        world.Guests.RemoveAt(1);
+        var (node, top) = (await world.TopsAsync()).Values.Single(disk => disk.Top.Alias == "copy-vda");
+        var download = await node.Transfers.BeginDownloadAsync(top.Volume, null);
+
+        await world.RestoreAsync("vm", "copy");
+
+        Assert.False(node.Tasks.List().Single(task => task.Task == download.Transfer).HasEnded);
+    }
+
+    [Fact]
     public async Task In_place_recreates_a_deleted_disk_and_detaches_a_newer_one()
     {
         await world.Nodes[1].AskAsync(new DeleteVolumeRequest("vm-1"));
