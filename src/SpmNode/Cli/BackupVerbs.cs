@@ -234,7 +234,7 @@ static class BackupVerbs
             {
                 UpdatesLibvirt = DomainRoute.Current is not null,
             }.RunAsync(target, parsed.GetValue(inPlace));
-            VolumeOutput.PrintOne(volume, parsed.GetValue(json));
+            VolumeOutput.PrintResult("restored", volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
         return command.In(DomainScope.Deferred);
