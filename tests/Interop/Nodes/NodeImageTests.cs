@@ -71,7 +71,8 @@ public sealed class NodeImageTests
         await RefusedAsync("marks it Illegal", () => pool.Host.AskAsync(new VolumeChange.Collapse { Volume = leaf }));
         var legal = await pool.Host.AskAsync(new VolumeChange.Set(Legality: "legal") { ExpectedGeneration = 0, Volume = leaf });
         Assert.Equal(("legal", 1, "ready"), (legal.Legality, legal.Generation!.Value, legal.State));
-        await RefusedAsync("has generation 1, not 0", () => pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 0, Volume = leaf }));
+        await RefusedAsync("has generation 1, not 0",
+            () => pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 0, Volume = leaf }));
 
         var collapsed = await pool.Host.AskAsync(new VolumeChange.Collapse { ExpectedGeneration = 1, Volume = leaf });
         Assert.Equal((@base, "leaf", "ready"), (collapsed.Volume, collapsed.Role, collapsed.State));

@@ -9,6 +9,8 @@ static class DefinitionOperations
     [
         new("register-guest", disk => disk.IsStopped, Revise) { Requires = feature, Weight = 3 },
         new("restore-guest", disk => disk.IsStopped, Restore) { Requires = feature, Weight = 3, AddsDisk = true },
+        new("roll-back-guest", disk => disk is { IsStopped: true, IsWritable: true }, RollBack)
+            { Requires = ("guest restore", "--in-place"), Weight = 3 },
         new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1 },
     ];
 
@@ -39,6 +41,21 @@ static class DefinitionOperations
         Unregister(user, $"d{user.Seed}");
         Directory.Delete(name, recursive: true);
         user.Pool.Add(copy);
+    }
+
+    /// <summary>The disk gets the content that it has, as a new volume without snapshots.</summary>
+    static void RollBack(Operator user, Disk disk)
+    {
+        var name = Register(user, disk, cpus: 1);
+        user.Finish($"backup create --guest {name} --auto --to {name}");
+        Register(user, disk, cpus: 2);
+        user.Finish($"guest restore {name} {name} --in-place");
+        Fault.Unless(Definitions(user, name) is [var one] && one.Text("state") == "stopped", $"{name} cannot start after its rollback");
+        Unregister(user, name);
+        Directory.Delete(name, recursive: true);
+        disk.Snapshots.Clear();
+        disk.Template = null;
+        user.Delete(disk.Domain, volume => volume.Alias.StartsWith($"{disk.Name}@", StringComparison.Ordinal), "--with-snapshots");
     }
 
     /// <summary>The command migrates only libvirt's guests, so the host's guests are stopped first.</summary>
