@@ -121,6 +121,33 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
+    public void H11_a_guest_neither_starts_nor_registers_with_the_NVRAM_file_of_another()
+    {
+        A.Libvirt.Define(DomainXml.Parse($"<domain><name>renamed</name><uuid>{Guid.AllBitsSet}</uuid>"
+            + "<os><nvram>/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram></os></domain>"));
+        SetFirmware(A, "of the other guest");
+        Assert.Contains("virsh edit renamed", Assert.Throws<Refusal>(() => site.Start(A)).Message);
+        Assert.Contains("virsh edit renamed", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register)).Message);
+        Assert.Equal("old", StoredNvram());
+        Assert.Contains(site.Step(A, DefinitionAction.Unregister).Guest!.Warnings!, warning => warning.Contains("same NVRAM file"));
+        Assert.Equal("of the other guest", FirmwareOf(A)[0]);
+    }
+
+    [Fact]
+    public void H12_a_guest_that_was_renamed_in_libvirt_gets_its_newest_firmware_state_when_it_is_unregistered()
+    {
+        site.Start(B);
+        SetFirmware(B, "new");
+        site.Stop(B);
+        var renamed = $"{DefinedOn(A)!.Root}".Replace("<name>vm<", "<name>shop<")
+            .Replace("plain.fd\" />", "plain.fd\">/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram>");
+        A.Libvirt.Undefine("vm");
+        A.Libvirt.Define(DomainXml.Parse(renamed));
+        site.Step(A, DefinitionAction.Unregister);
+        AssertFirmware(A, "new", "new");
+    }
+
+    [Fact]
     public void H12_nothing_is_replaced_if_no_copy_can_be_kept()
     {
         SetFirmware(B, "other");

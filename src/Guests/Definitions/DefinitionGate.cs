@@ -15,6 +15,7 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
     public async Task CheckAsync(DomainXml portable, bool isFromLibvirt, GuestNotes notes)
     {
         notes.Warnings.AddRange(PortabilityCheck.Run(portable));
+        folder.RefuseSharedNvram(portable);
         await sources.RenderAsync(portable, null);
         PortableXml.Revise(null, portable).Format();
         if (!folder.HasLibvirt)

@@ -33,6 +33,28 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     /// <summary>Whether libvirt has another guest with this name, which then owns the NVRAM's default path.</summary>
     public bool HasNamesake(DomainXml guest) => LibvirtFiles.TryRead(DefinitionOf(guest.Name)) is { } defined && defined.Uuid != guest.Uuid;
 
+    /// <summary>Finds a guest of another name that has the same NVRAM file. A renamed guest keeps the path of its former name.</summary>
+    public string? FindNvramSharer(DomainXml guest)
+    {
+        if (FirmwareFiles.Of(guest, Root).Nvram is not { } path)
+        {
+            return null;
+        }
+        var others = LibvirtFiles.Read(Root).Select(one => one.Domain).Where(other => other.Uuid != guest.Uuid && other.Name != guest.Name);
+        return others.FirstOrDefault(other => FirmwareFiles.Of(other, Root).Nvram == path)?.Name;
+    }
+
+    /// <summary>H11: one guest's variables would be stored as the other's.</summary>
+    public void RefuseSharedNvram(DomainXml guest)
+    {
+        if (FindNvramSharer(guest) is { } other)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' would share its UEFI variables with guest '{other}' on this host: "
+                + $"{FirmwareFiles.Of(guest, "").Nvram}. Move that file, and put its new path into <nvram> with "
+                + $"'virsh edit {Shell.Word(other)}'. If that guest is registered, register it again.");
+        }
+    }
+
     public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
 
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>

@@ -26,6 +26,7 @@ sealed class GuestRestoration(
                     + $"remove that guest with {undefine}.");
             }
         }
+        folder.RefuseSharedNvram(PortableXml.Edit(guest, copy => FirmwareFiles.UseDefaults(copy)));
     }
 
     public async Task<RegisteredGuest> RestoreAsync(GuestArchive archive, GuestNotes notes)

@@ -39,6 +39,7 @@ sealed class GuestRuns(
         var (judged, files, notes) = (guest.Valid, FirmwareFiles.Of(starting, folder.Root), new GuestNotes());
         var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
         await RequireStartableAsync(guest, starting, attached);
+        folder.RefuseSharedNvram(starting);
         await runDisks.TakeAsync(judged, attached);
         FirmwareExchange? exchange = null;
         guest = await host.Volumes.Claims.RunAsync(() => store.ChangeAsync(guest, async now =>
@@ -62,6 +63,7 @@ sealed class GuestRuns(
     public async Task<RegisteredGuest> ArriveAsync(RegisteredGuest guest, DomainXml arriving)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
+        folder.RefuseSharedNvram(arriving);
         var (files, notes) = (FirmwareFiles.Of(arriving, folder.Root), new GuestNotes());
         var exchange = new FirmwareExchange(guest.Valid, arriving, files, Read(guest.Uuid), kept, notes);
         Open(guest, files, RunPhase.Arriving, exchange.KeepChangedFiles(), notes);
@@ -114,7 +116,11 @@ sealed class GuestRuns(
     public async Task UnregisterAsync(RegisteredGuest guest, DomainXml defined, GuestNotes notes)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
-        if (!folder.HasProcess(guest.Name))
+        if (folder.FindNvramSharer(defined) is { } other)
+        {
+            notes.Warnings.Add($"this host did not get the firmware state, because guest '{other}' has the same NVRAM file");
+        }
+        else if (!folder.HasProcess(defined.Name))
         {
             var files = FirmwareFiles.Of(defined, folder.Root);
             WarnOfOpenRun(guest, files, notes);

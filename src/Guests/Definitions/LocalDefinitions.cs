@@ -27,6 +27,13 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     public async Task<DomainXml?> FindAsync(RegisteredGuest guest) => folder.HasLibvirt && File.Exists(folder.DefinitionOf(guest.Name))
         && await ReadAsync(guest.Name) is var local && local.Uuid == guest.Uuid ? local : null;
 
+    /// <summary>Like <see cref="FindAsync"/>, but also finds a guest that was renamed with <c>virsh domrename</c>.</summary>
+    public async Task<DomainXml?> FindUnderAnyNameAsync(RegisteredGuest guest)
+    {
+        var definitions = LibvirtFiles.In($"{folder.Root}/etc/libvirt/qemu", "*.xml");
+        return folder.HasLibvirt && definitions.Exists(domain => domain.Uuid == guest.Uuid) ? await ReadAsync($"{guest.Uuid}") : null;
+    }
+
     /// <returns>The portable XML with which the guest runs on this host; null if it does not.</returns>
     public async Task<DomainXml?> RunningAsync(DomainXml guest)
     {

@@ -68,7 +68,7 @@ sealed class Registration(
             await TryDefineAsync(guest, notes);
         }
         // H11: if libvirt has another guest with this name, the NVRAM's path is that guest's.
-        if (await local.FindAsync(guest) is { } defined)
+        if (await local.FindUnderAnyNameAsync(guest) is { } defined)
         {
             if (guest.Record is not null)
             {
