@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary>The files that connect a host's libvirt to its node: installs them, and checks them for <c>spm doctor</c>.</summary>
 static class LibvirtSetup
 {
-    const string Hook = "/etc/libvirt/hooks/qemu.d/spm";
+    const string Hook = Domains.CommandContext.HookFile;
     const string Abstraction = "/etc/apparmor.d/abstractions/libvirt-qemu";
     const string Rules = Abstraction + ".d/ovirt-spm", LocalRules = "/etc/apparmor.d/local/abstractions/libvirt-qemu";
     const string Include = "include if exists <abstractions/libvirt-qemu.d/ovirt-spm>";
@@ -97,7 +97,7 @@ static class LibvirtSetup
         return found;
     }
 
-    public static bool HasHook => File.Exists(Hook) && File.GetUnixFileMode(Hook).HasFlag(UnixFileMode.UserExecute);
+    public static bool HasHook => Domains.CommandContext.HasHook;
 
     /// <summary>The hook of an earlier release ignores a registered guest's definition without pool disks.</summary>
     static bool IsHookOutdated => Has(Hook, "ovirt-spm") && !Has(Hook, "/var/lib/spm/guests/");

@@ -5,8 +5,13 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>Connects an operation to the running command: its user, its domains and its terminal.</summary>
 static class CommandContext
 {
+    public const string HookFile = "/etc/libvirt/hooks/qemu.d/spm";
+
     /// <summary>The terminal has closed. Unlike an interrupt, this does not cancel a task that a node completes by itself.</summary>
     public static bool HasHungUp { get; set; }
+
+    /// <summary>This host's libvirt calls the pool's hook.</summary>
+    public static bool HasHook => File.Exists(HookFile) && File.GetUnixFileMode(HookFile).HasFlag(UnixFileMode.UserExecute);
 
     /// <summary>For an operation that shows no progress bar, or one for each of its parts.</summary>
     public static WorkflowContext Create(bool asJson = false, CancellationToken stop = default) => new(TokenClient.OfUser)

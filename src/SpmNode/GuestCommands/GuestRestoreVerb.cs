@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Backups;
 
@@ -28,7 +27,8 @@ static class GuestRestoreVerb
             {
                 throw Refusal.Invalid("--in-place replaces the original guest, so it cannot be combined with --name.");
             }
-            var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains() with { HasLibvirt = LibvirtSetup.HasHook };
+            var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains();
+            context = context with { HasLibvirt = CommandContext.HasHook };
             var source = GuestSource.Find(
                 context, parsed.GetValue(directory)!, parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim());
             var chosen = DomainRoute.Current is { IsProvisional: true } ? null : CommonOptions.UrlOf(parsed, url);
