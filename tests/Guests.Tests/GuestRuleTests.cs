@@ -215,6 +215,13 @@ public sealed class GuestRuleTests : IDisposable
         AssertFirmware(A, "old", "old");
     }
 
+    [Fact]
+    public void Unregistering_a_guest_during_its_rollback_warns_of_its_disks()
+    {
+        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data));
+        Assert.Contains("was not completed", site.Step(A, DefinitionAction.Unregister).Guest!.Warnings![0]);
+    }
+
     static void AssertFirmware(GuestHost host, string? nvram, string? tpm) =>
         Assert.Equal((nvram, tpm), (FirmwareOf(host)[0], FirmwareOf(host)[1]));
 

@@ -61,6 +61,11 @@ sealed class Registration(
         var notes = new GuestNotes();
         if (guest.Record is { } record)
         {
+            if (record.IsRollingBack)
+            {
+                notes.Warnings.Add($"the restore in place of guest '{guest.Name}' was not completed, so some of its disks may have the "
+                    + "backup's content and others not. Before you start it, register it again and repeat that restore");
+            }
             guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false } };
             await runDisks.RefuseOtherWriterAsync(record);
             // H12: this may be the only definition.

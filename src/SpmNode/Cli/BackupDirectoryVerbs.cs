@@ -80,7 +80,7 @@ static class BackupDirectoryVerbs
         {
             namesakes[one.Guest] > 1 && one.Uuid is not null ? $"{one.Guest} ({one.Uuid})" : one.Guest,
             one.Checkpoint, one.Taken is null ? "–" : $"{one.Taken:yyyy-MM-dd HH:mm} UTC", string.Join(", ", one.Disks),
-            one.Problem ?? "complete",
+            one.Problem ?? (one.Missing is [] ? "complete" : $"lacks {string.Join(", ", one.Missing)}"),
         }));
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Setup;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.Workflows.Backups;

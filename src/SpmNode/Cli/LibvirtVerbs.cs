@@ -7,6 +7,7 @@ using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.SpmNode.Setup;
 
 namespace OvirtSpm.SpmNode.Cli;
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Node.Setup;
 using OvirtSpm.Qemu;
+using OvirtSpm.SpmNode.Setup;
 using static OvirtSpm.Contracts.Finding;
 
 namespace OvirtSpm.SpmNode.Cli;

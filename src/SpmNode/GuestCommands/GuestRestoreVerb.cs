@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.Setup;
 using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.SpmNode.GuestCommands;

@@ -11,7 +11,11 @@ sealed record BackupListEntry(
 /// <param name="Warnings">What the archive lacks, and what its definition names on a host.</param>
 sealed record ArchiveListEntry(
     string Guest, Guid? Uuid, string Checkpoint, DateTimeOffset? Taken, IReadOnlyList<string> Disks, string File, string? Problem,
-    IReadOnlyList<string> Warnings);
+    IReadOnlyList<string> Warnings)
+{
+    /// <summary>The targets of the writable disks that have no backup.</summary>
+    public IReadOnlyList<string> Missing { get; init; } = [];
+}
 
 /// <summary>Lists, verifies and prunes a backup directory. This needs no node.</summary>
 sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
@@ -32,12 +36,13 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         var stored = new StoredArchive(file, definition.Name, definition.Uuid, archive.Disks);
         var problem = await GuestArchives.DiskProblemAsync(stored, catalog, readsData, stop);
         var targets = archive.Disks.Select(disk => disk.Target).ToList();
-        var unsaved = PortableXml.WritableDisks(definition).Select(disk => disk.Target).Except(targets);
+        var unsaved = PortableXml.WritableDisks(definition).Concat(GuestArchives.DisksOutside(definition))
+            .Select(disk => disk.Target).Except(targets).ToList();
         return new(stored.Name, stored.Uuid, stored.Checkpoint, stored.TakenIn(catalog), targets, file, problem,
         [
             .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"),
             .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
-        ]);
+        ]) { Missing = unsaved };
     }
 
     /// <summary>The backups by disk, the oldest first.</summary>

@@ -10,6 +10,10 @@ static class GuestArchives
 
     const string Reserved = "/\\:*?\"<>|%";
 
+    /// <summary>The writable disks that no archive can include: files, devices, and volumes of local domains.</summary>
+    public static IEnumerable<DomainDisk> DisksOutside(DomainXml portable) =>
+        portable.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] } && PortableXml.ImageOf(disk) is null);
+
     /// <summary>Escapes the characters that SMB shares refuse, and a dot that would hide the file.</summary>
     public static string PathOf(string folder, string guest) => Path.Combine(folder, string.Concat(guest.Select((letter, at) =>
         Reserved.Contains(letter) || (at, letter) == (0, '.') ? $"%{(int)letter:X2}" : $"{letter}")) + Suffix);

@@ -111,6 +111,11 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         }
         GuestArchives.Write(folder, archive with { Disks = entries });
         catalog.NoteChange(folder);
+        foreach (var disk in GuestArchives.DisksOutside(definition))
+        {
+            context.Warn($"{disk.Target} of guest '{definition.Name}' ({disk.Layers[0].Path}) is not in a shared domain, so the guest's "
+                + "backup lacks it");
+        }
         foreach (var warning in warnings)
         {
             context.Warn(warning);

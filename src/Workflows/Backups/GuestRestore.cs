@@ -3,6 +3,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -128,6 +129,10 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         var used = (await GuestLookup.ReadAsync(context, node, disks)).SelectMany(guest => guest.Disks).Select(disk => disk.Volume);
         foreach (var leftover in leftovers.ExceptBy(used, top => top.Volume))
         {
+            if ((await DependentGuests.InPoolAsync(context.Connect, node, leftover.Volume)).Guests is not [])
+            {
+                continue;
+            }
             await node.AskAsync(new DeleteVolumeRequest(leftover.Volume));
             context.Note($"deleted '{leftover.Alias}', which a failed restore of this guest had left");
         }

@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -111,10 +112,18 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                 .Where(user => user.Uuid != archive.Definition.Uuid).ToList();
             foreach (var disk in inDomain)
             {
-                if (others.Find(user => user.Disks.Any(used => used.Volume == disk.Volume)) is { } user)
+                // This host also knows a namesake of the guest, which the other hosts report only by name.
+                var (everywhere, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disk.Volume);
+                var user = others.Find(one => one.Disks.Any(used => used.Volume == disk.Volume))?.Name
+                    ?? everywhere.Find(one => one.Guest != name)?.Guest;
+                if (user is not null)
                 {
-                    throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user.Name}' uses it too. "
+                    throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user}' uses it too. "
                         + "Detach it there, or restore a copy with --name.");
+                }
+                if (silent is not [])
+                {
+                    context.Warn($"it is unknown whether a guest on {string.Join(", ", silent)} uses '{disk.Alias ?? disk.Volume}' too");
                 }
             }
         }

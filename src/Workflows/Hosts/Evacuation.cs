@@ -198,20 +198,38 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     /// <summary>Guests outlive their node, so a host whose node is down may still run some.</summary>
     async Task FindGuestsWithoutNodeAsync()
     {
-        if (virsh is null)
+        if (await TryListAsync() is { } running)
         {
-            return;
-        }
-        try
-        {
-            foreach (var guest in await LibvirtOf(source).ListAsync().WaitAsync(ReplyTimeout, context.Clock, context.Stop))
+            foreach (var guest in running)
             {
                 Add(new(guest, "left", $"it runs on '{source}', whose node does not respond. Start that node."));
             }
+            return;
+        }
+        // libvirt is silent if its host is off, but also if the user cannot log in there. Fencing releases the disks.
+        foreach (var url in nodes)
+        {
+            await using var node = context.Connect(url, ReplyTimeout);
+            foreach (var volume in await node.AskAsync(new ListVolumesRequest()))
+            {
+                if (ActiveHost.Of(volume).Any(host => host.Name == source && host.Use == ActiveHost.Write))
+                {
+                    Add(new(volume.Alias ?? volume.Volume, "left", $"this disk is active on '{source}', so its guest may still run."));
+                }
+            }
+        }
+    }
+
+    /// <returns>Null if the source's libvirt does not respond.</returns>
+    async Task<string[]?> TryListAsync()
+    {
+        try
+        {
+            return virsh is null ? null : await LibvirtOf(source).ListAsync().WaitAsync(ReplyTimeout, context.Clock, context.Stop);
         }
         catch (Exception down) when (down is Refusal or TimeoutException)
         {
-            // Neither the node nor libvirt responds, as on a host that is powered off.
+            return null;
         }
     }
 

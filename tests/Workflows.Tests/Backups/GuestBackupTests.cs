@@ -31,6 +31,18 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_writable_disk_outside_the_pool_is_named_by_the_backup_and_in_the_list()
+    {
+        var guest = await world.AddGuestAsync("vm", 0);
+        guest.OtherDevices = "<disk type='file' device='disk'><source file='/srv/data.img'/><target dev='vdb'/></disk>";
+
+        await world.BackUpAsync(world.Nightly("mon"));
+
+        Assert.Contains(world.Notes, note => note.Contains("vdb of guest 'vm' (/srv/data.img) is not in a shared domain"));
+        Assert.Equal(["vdb"], Assert.Single(await world.Inspect().GuestsAsync(readsData: false)).Missing);
+    }
+
+    [Fact]
     public async Task H13_an_unchanged_disk_whose_hold_was_lost_is_not_saved()
     {
         await world.AddGuestAsync("vm", 0, 1);

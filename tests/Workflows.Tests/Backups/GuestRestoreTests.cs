@@ -146,6 +146,19 @@ public sealed class GuestRestoreTests : IAsyncLifetime
         Assert.All((await world.TopsAsync()).Values, disk => Assert.Equal(2, world.Content[disk.Top.Volume]));
     }
 
+    [Fact]
+    public async Task In_place_refuses_a_disk_that_a_guest_on_another_host_uses()
+    {
+        await using var elsewhere = await BackupWorld.StartAsync();
+        // The same position and domains give this guest the same disks.
+        await elsewhere.AddGuestAsync("other", 0);
+        elsewhere.Nodes[0].HostName = "host2";
+        var url = elsewhere.Nodes[0].Url;
+        world.Nodes[0].OtherHosts.Add(new(2, "host2", "live", 1, url, "hsm", 0, "none", null, 0, Maintenance: false, "node"));
+
+        Assert.Contains("guest 'other' uses it too", (await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"))).Message);
+    }
+
     async Task<TestCommand> FailSecondUploadAsync(Func<WorkflowContext, Task> restore, Refusal? failure = null)
     {
         var command = new TestCommand(world.Nodes);

@@ -13,6 +13,9 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>The disks' ids, by target.</summary>
     public SortedDictionary<string, string> Disks { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The XML of the devices that are not disks of the pool.</summary>
+    public string OtherDevices { get; set; } = "";
+
     public int Firmware { get; set; }
 
     public bool IsRunning { get; set; }
@@ -51,7 +54,7 @@ sealed class ModelGuest(string name, Guid uuid)
             var branch = imageOf(disk.Value) == disk.Value ? "" : $" branch='yes' disk='{disk.Value}'";
             return $"<disk type='file' device='disk'><source image='{imageOf(disk.Value)}'{branch}/><target dev='{disk.Key}'/></disk>";
         });
-        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><devices>{string.Concat(disks)}</devices></domain>";
+        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><devices>{string.Concat(disks)}{OtherDevices}</devices></domain>";
         return new(DomainXml.Parse(xml), new FirmwareState([new("nvram", BitConverter.GetBytes(Firmware))]));
     }
 }

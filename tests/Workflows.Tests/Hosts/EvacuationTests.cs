@@ -69,6 +69,17 @@ public sealed class EvacuationTests
     }
 
     [Fact]
+    public async Task A_silent_host_with_an_active_disk_is_not_reported_as_empty()
+    {
+        await using var pool = await Pool.StartAsync();
+        (pool.Node.Hosts.IsDown, pool.Libvirt.IsDown) = (true, true);
+        var disk = VolumeReply.Merged("db") with { ActiveHosts = [new("host1", 1, ActiveHost.Write)] };
+        pool.Node.Intercept = request => request is ListVolumesRequest ? new[] { disk } : null;
+
+        Assert.Contains("spm host confirm-dead host1", (await pool.EvacuateAsync()).Failure?.Message);
+    }
+
+    [Fact]
     public async Task An_interrupted_evacuation_is_completed_by_repeating_it()
     {
         await using var pool = await Pool.StartAsync();

@@ -3,7 +3,7 @@ using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux.Libvirt;
 using static OvirtSpm.Contracts.Finding;
 
-namespace OvirtSpm.SpmNode.Cli;
+namespace OvirtSpm.SpmNode.Setup;
 
 /// <summary>The files that connect a host's libvirt to its node: installs them, and checks them for <c>spm doctor</c>.</summary>
 static class LibvirtSetup
