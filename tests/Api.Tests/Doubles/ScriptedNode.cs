@@ -34,7 +34,7 @@ sealed class ScriptedNode : INodeService
     public IReadOnlyList<HostReply>? Known { get; set; }
 
     /// <summary>The volume that is looked for; null: there is none.</summary>
-    public VolumeReply? Found { get; init; }
+    public VolumeReply? Found { get; set; }
 
     public ScriptedHosts Peers { get; } = new();
 
@@ -134,8 +134,11 @@ sealed class ScriptedNode : INodeService
         ListGrantsRequest => new AccessReply("p", [new(1, "a", "viewer", default, null, null, "p")]),
         AddGrantRequest asked => new GrantReply(1, asked.Name, asked.Role, default, asked.Ends, asked.By, "p"),
         RemoveGrantRequest asked => new GrantReply(1, asked.Name, "viewer", default, null, null, null),
-        ListSnapshotsRequest asked =>
-            new SnapshotsReply(asked.Volume, null, Writer, [new("monday", Volume.Volume, default, 1, 2, "ready")]),
+        ListSnapshotsRequest asked => new SnapshotsReply(asked.Volume, null, Writer,
+        [
+            .. Volumes().Where(one => one.Role == "internal").DefaultIfEmpty(Volume with { Alias = "monday" })
+                .Select(one => new SnapshotReply(DiskSummary.SnapshotName(one), one.Volume, default, 1, 2, "ready")),
+        ]),
         LiveStep asked => new LiveStepReply(asked.Task),
         AuthorityRequest => Trusted,
         RebuildLeasesRequest => new RebuildLeasesReply(["a"], []),

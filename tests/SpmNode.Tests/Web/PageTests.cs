@@ -183,15 +183,19 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Node.Writer = null;
         pool.Tasks.Work.SetResult(ScriptedNode.Volume);
-        pool.Snapshot("scratch", "old");
+        // A browser would resolve this name in a path, and delete the disk.
+        pool.Snapshot("scratch", "..");
         await using var served = await ServeAsync(Role.Operator);
         var page = await chromium.OpenAsync(served.Url);
         await SubmitAsync(page, "New disk", " größer ", "Created");
         await SubmitAsync(page, "Snapshot scratch", "new", "Took a snapshot");
         await SubmitAsync(page, "Resize scratch", "1", "Enter more than");
         await SubmitAsync(page, "Resize scratch", "50", "Resized");
-        await SubmitAsync(page, "Delete scratch@old", "", "Deleted snapshot");
+        await SubmitAsync(page, "Delete scratch@..", "", "Deleted snapshot");
         await SubmitAsync(page, "Delete scratch", "db", "not the name");
+        pool.Node.Found = pool.Volumes[8] with { Alias = "kept" };
+        await SubmitAsync(page, "Delete scratch", "scratch", "is now named kept");
+        pool.Node.Found = null;
         await SubmitAsync(page, "Delete scratch", "scratch", "Deleted scratch");
         await served.DisposeAsync();
         var changes = pool.Node.Asked.ToArray().OfType<ITaskRequest>().ToList();

@@ -104,11 +104,23 @@ export function move(disk) {
   });
 }
 
-function requireName(disk, typed) {
+// The row may be a minute old, and its dialog older.
+async function requireName(disk, typed) {
   if (typed.normalize() !== disk.name.trim().normalize()) throw new Refused(400, `That is not the name of this disk, ${disk.name}.`);
+  const { alias } = await ask('GET', `/volumes/${disk.id}`);
+  if ((alias ?? '') !== (disk.alias ?? '')) throw new Refused(409, `This disk is now named ${alias}. Nothing was changed.`);
 }
 
-export function revert({ disk, name, taken }) {
+// A merge passes a snapshot's volume to the next newer one, and a later snapshot may have taken the name.
+async function volumeOf({ disk, name, taken }) {
+  const { snapshots } = await ask('GET', `/volumes/${disk.id}/snapshots`);
+  const found = snapshots.find((one) => one.name === name && (!taken || Date.parse(one.taken) === taken * 1000));
+  if (!found) throw new Refused(409, `This snapshot ${name} has been deleted or renamed. Nothing was changed.`);
+  return found.volume;
+}
+
+export function revert(row) {
+  const { disk, name, taken } = row;
   confirm({
     title: `Revert ${disk.name} to ${name}?`,
     text: `Everything that was written after ${taken ? date(taken * 1000) : 'this snapshot'} is lost, and so are newer snapshots. `
@@ -116,9 +128,9 @@ export function revert({ disk, name, taken }) {
     yes: 'Revert disk',
     danger: true,
     name: { label: 'Disk', value: '' },
-    call: (_, typed) => {
-      requireName(disk, typed);
-      return run('POST', `/${disk.id}/revert`, { snapshot: name });
+    call: async (_, typed) => {
+      await requireName(disk, typed);
+      return run('POST', `/${disk.id}/revert`, { snapshot: await volumeOf(row) });
     },
     done: () => `Reverted ${disk.name} to ${name}.`,
   });
@@ -176,22 +188,23 @@ export async function deleteDisk(disk) {
     yes: 'Delete disk',
     danger: true,
     name: { label: 'Name', value: '' },
-    call: (_, name) => {
-      requireName(disk, name);
+    call: async (_, name) => {
+      await requireName(disk, name);
       return run('DELETE', `/${disk.id}`);
     },
     done: (task) => `Deleted ${disk.name}; ${size(task.deleted.freedBytes)} freed.`,
   });
 }
 
-// Identify the snapshot by name: a merge passes its volume to the next newer snapshot, and this row may be seconds old.
-export function deleteSnapshot({ disk, name }) {
+// The path has no name in it, because the browser would resolve one such as '..'.
+export function deleteSnapshot(row) {
+  const { disk, name } = row;
   confirm({
     title: `Delete snapshot ${name}?`,
     text: `${disk.name} keeps its current content, but can no longer be reverted to this snapshot.`,
     yes: 'Delete snapshot',
     danger: true,
-    call: () => run('DELETE', `/${disk.id}/snapshots/${encodeURIComponent(name)}`),
+    call: async () => run('DELETE', `/${disk.id}/snapshots/${await volumeOf(row)}`),
     done: () => `Deleted snapshot ${name}.`,
   });
 }
