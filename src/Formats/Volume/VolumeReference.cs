@@ -33,7 +33,7 @@ public static class VolumeReference
     private const int ShownAtMost = 10;
 
     /// <remarks>
-    /// A whole UUID comes first, then an exact alias, then a disk's id or a prefix of a UUID. If two volumes match equally well, the
+    /// A whole UUID or a disk's id comes first, then an exact alias, then a prefix of a UUID. If two volumes match equally well, the
     /// answer is the list, never a guess: the command that follows may be <c>delete</c>.
     /// </remarks>
     public static VolumeResolution Resolve(string reference, IEnumerable<VolumeInfo> volumes)
@@ -51,6 +51,11 @@ public static class VolumeReference
         }
 
         var named = all.Where(volume => volume.Alias == reference).ToImmutableArray();
+        // Programs address a disk by its id, which must not lead to another disk that was given that id as its name.
+        if (!named.IsEmpty && uuid != Guid.Empty && DiskMap.Of(all).FindDisk(uuid) is { } owner)
+        {
+            return new VolumeResolution.Found(owner);
+        }
         var candidates = !named.IsEmpty ? named
             : [.. uuid != Guid.Empty ? DisksOf(uuid, DiskMap.Of(all)) : all.Where(volume => IsPrefix(reference, volume))];
         return candidates switch

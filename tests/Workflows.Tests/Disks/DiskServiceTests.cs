@@ -23,6 +23,18 @@ public sealed class DiskServiceTests
     }
 
     [Fact]
+    public async Task The_id_of_a_disk_does_not_lead_to_another_that_has_it_as_its_name()
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        await node.AddDiskAsync("other");
+        var id = (await DiskCatalog.FindAsync(node, "db")).Disk!;
+        await node.AskAsync(new VolumeChange.Rename(id) { Volume = "other" });
+
+        Assert.Equal("db", (await DiskCatalog.FindAsync(node, id)).Alias);
+    }
+
+    [Fact]
     public async Task An_unknown_disk_is_reported_in_the_terms_of_disks()
     {
         await using var node = await TestNode.StartAsync();
