@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
@@ -18,12 +19,18 @@ sealed class TestNode : INodeService
     /// <summary>Small, so that a move has little to copy.</summary>
     const long ExtentBytes = 4L << 20;
 
+    static readonly ConcurrentDictionary<Guid, Task<MemoryLun>> formatted = [];
+
     readonly Socket listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     readonly Guid domain;
     readonly MemoryLun empty;
     readonly WebApplication server;
     BlockStoragePool pool = null!;
+    LunReader reader = null!;
     NodeTasks tasks = null!;
+
+    /// <summary>The default of 2 s would judge the machine's speed.</summary>
+    static TestNode() => Environment.SetEnvironmentVariable("SPM_DOMAIN_TIMEOUT", $"{Hang.Limit.TotalSeconds:0}");
 
     TestNode(Guid domain, MemoryLun empty)
     {
@@ -77,7 +84,7 @@ sealed class TestNode : INodeService
     public static async Task<TestNode> StartAsync(int number = 1)
     {
         var domain = new Guid(number, 0x1111, 0x2222, [0x33, 0x33, 4, 4, 4, 4, 4, 4]);
-        var node = new TestNode(domain, await TestDomain.LunAsync(domain, ExtentBytes));
+        var node = new TestNode(domain, await formatted.GetOrAdd(domain, _ => TestDomain.LunAsync(domain, ExtentBytes)));
         await node.ResetAsync();
         await node.server.StartAsync();
         return node;
@@ -87,6 +94,7 @@ sealed class TestNode : INodeService
     public async Task ResetAsync()
     {
         Term = await TestDomain.LeadAsync(empty.Copy());
+        reader = new LunReader(Term.Lun);
         Imager = new MarkingImager(Term.Lun);
         var identity = new HostIdentity(1, Name, "/1", TestDomain.ThisMachine.MachineId, TestDomain.ThisMachine.BootId, "", "test");
         var timing = new LeaseTiming(TimeSpan.FromSeconds(1), TimeSpan.Zero);
@@ -125,7 +133,7 @@ sealed class TestNode : INodeService
         }
         if (request.OnlyReads)
         {
-            var read = await new LunReader(Term.Lun).AskAsync(request, progress, stop);
+            var read = await reader.AskAsync(request, progress, stop);
             // The reader does not report a disk's writer.
             if (read is SnapshotsReply disk && Active.Exists(one => one.Volume == disk.Volume))
             {
