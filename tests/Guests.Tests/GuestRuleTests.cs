@@ -222,6 +222,24 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Contains("was not completed", site.Step(A, DefinitionAction.Unregister).Guest!.Warnings![0]);
     }
 
+    [Fact]
+    public void After_a_rollback_the_kept_firmware_state_returns_when_it_is_put_back_and_registered()
+    {
+        var backup = site.Step(A, DefinitionAction.Export).Data;
+        site.Start(A);
+        SetFirmware(A, "new");
+        site.Stop(A);
+        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
+        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
+        site.Step(A, DefinitionAction.Define);
+        AssertFirmware(A, "old", "old");
+
+        SetFirmware(A, "new");
+        site.Step(A, DefinitionAction.Register);
+
+        Assert.Equal("new", StoredNvram());
+    }
+
     static void AssertFirmware(GuestHost host, string? nvram, string? tpm) =>
         Assert.Equal((nvram, tpm), (FirmwareOf(host)[0], FirmwareOf(host)[1]));
 

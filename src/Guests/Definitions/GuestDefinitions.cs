@@ -195,7 +195,8 @@ sealed class GuestDefinitions : IGuestDefinitions
                 guest = await restoration.BeginRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
                 return new(notes.AddTo(guest.Describe()), guest.Record!.Format());
             case DefinitionAction.EndRollback:
-                return await PublishAsync(await restoration.EndRollbackAsync(guest, GuestArchive.Read(step.Data), notes), notes);
+                guest = await restoration.EndRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
+                return await PublishAsync(await runs.ResetAsync(guest, notes), notes);
             case DefinitionAction.Export:
                 return await export.ExportAsync(guest);
             case DefinitionAction.Unregister:

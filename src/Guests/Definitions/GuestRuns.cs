@@ -111,6 +111,33 @@ sealed class GuestRuns(
         return guest;
     }
 
+    /// <summary>Gives this host the firmware state of a guest that was rolled back, and makes it the guest's last host.</summary>
+    public async Task<RegisteredGuest> ResetAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        using var held = await disks.List.LockAsync(guest.Uuid);
+        var (domain, run) = (guest.Definition, guest.Valid.Run);
+        if (!folder.HasLibvirt || folder.HasNamesake(domain) || folder.FindNvramSharer(domain) is not null)
+        {
+            return guest;
+        }
+        var (files, exchange) = (FirmwareFiles.Of(domain, folder.Root), (FirmwareExchange?)null);
+        guest = await store.ChangeAsync(guest, now =>
+        {
+            // Another host may have started the guest already.
+            if (now.Valid.Run != run)
+            {
+                return null;
+            }
+            exchange = new FirmwareExchange(now.Valid, domain, files, Read(now.Uuid), kept, notes) { MayStore = false }.Run();
+            return now.Valid with { Host = Self };
+        });
+        if (exchange is not null)
+        {
+            Open(guest, files, RunPhase.Ended, exchange, new GuestNotes());
+        }
+        return guest;
+    }
+
     /// <summary>Gives this host's libvirt the firmware state of a guest that is about to be unregistered.</summary>
     /// <param name="defined">libvirt's definition, which must have the guest's UUID.</param>
     public async Task UnregisterAsync(RegisteredGuest guest, DomainXml defined, GuestNotes notes)

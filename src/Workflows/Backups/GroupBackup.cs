@@ -117,17 +117,18 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
 
     async Task<bool> SaveRunningAsync(List<BackupDisk> part, RunningGuest running, IProgress<double> progress)
     {
-        var task = await running.FollowAsync(progress, context.Stop, isEnough: now => now.Guest?.Exports is not null);
+        // H13: the task fixes the disks' content first. Its exports may appear only after it has staged all of that.
         var taken = context.Clock.GetUtcNow();
+        if (runningParts++ == 0)
+        {
+            await guests.CaptureAsync();
+        }
+        var task = await running.FollowAsync(progress, context.Stop, isEnough: now => now.Guest?.Exports is not null);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(context.Stop);
         // Polling the task keeps it from reaching its idle timeout.
         var following = running.FollowAsync(null, giveUp.Token);
         try
         {
-            if (runningParts++ == 0)
-            {
-                await guests.CaptureAsync();
-            }
             foreach (var export in task.Guest!.Exports!)
             {
                 await StageRunningAsync(part[0].Domain, export, task.Task, taken, progress);

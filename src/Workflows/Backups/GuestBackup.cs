@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -20,15 +21,17 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         {
             NoteFailure(unlisted);
         }
-        foreach (var guest in shared.SelectMany(disk => disk.Guests, (disk, guest) => (guest.Uuid, disk.Url)).DistinctBy(one => one.Uuid))
+        var guests = shared.SelectMany(disk => disk.Guests, (disk, guest) => (Guest: guest, Disk: disk)).DistinctBy(one => one.Guest.Uuid);
+        foreach (var (guest, disk) in guests)
         {
             try
             {
-                await using var node = context.Connect(guest.Url);
+                await using var node = context.Connect(disk.Url);
                 await node.OnAsync(request.On);
                 if (await node.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}")) is { Data: { } data } reply)
                 {
-                    captured.Add((GuestArchive.Read(data), reply.Warnings ?? []));
+                    var archive = GuestArchive.Read(data);
+                    captured.Add((archive, [.. reply.Warnings ?? [], .. await DoubtsAsync(node, guest, disk, archive)]));
                 }
             }
             catch (Refusal failed)
@@ -63,6 +66,19 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             throw Refusal.Unavailable(problem);
         }
         context.Warn(problem);
+    }
+
+    /// <summary>Nothing records where a guest that is not registered ran last, and each of its hosts has its own firmware files.</summary>
+    async Task<List<string>> DoubtsAsync(NodeClient node, GuestUserReply guest, BackupDisk disk, GuestArchive archive)
+    {
+        if (guest.IsRegistered || disk.IsWrittenHere || !FirmwareFiles.Of(archive.Definition, "").Parts.Any())
+        {
+            return [];
+        }
+        var (users, _) = await DependentGuests.InPoolAsync(context.Connect, node, disk.Top.Volume);
+        return users.FindAll(user => user.Guest == guest.Name && user.Host != disk.Domain.Status.Name).ConvertAll(other =>
+            $"guest '{guest.Name}' is also defined on '{other.Host}', but the backup has this host's UEFI variables and TPM, which are "
+            + $"outdated if it ran there last. On the host that ran it last, run 'spm guest register {Shell.Word(guest.Name)}'");
     }
 
     static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)

@@ -121,6 +121,11 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                     throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user}' uses it too. "
                         + "Detach it there, or restore a copy with --name.");
                 }
+                if (everywhere.Find(one => one.State == GuestUserReply.Saved) is { Host: var host })
+                {
+                    throw Refusal.Conflict($"guest '{name}' is saved on '{host}'. Start it there and shut it down, or discard its memory "
+                        + $"with 'virsh managedsave-remove {Shell.Word(name)}'.");
+                }
                 if (silent is not [])
                 {
                     context.Warn($"it is unknown whether a guest on {string.Join(", ", silent)} uses '{disk.Alias ?? disk.Volume}' too");

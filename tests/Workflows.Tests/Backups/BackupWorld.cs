@@ -25,6 +25,9 @@ sealed class BackupWorld : IAsyncDisposable
     /// <summary>The nodes do not know the step that lists a domain's guests.</summary>
     public bool IsEarlierRelease { get; set; }
 
+    /// <summary>The exports of a backup appear only after a while, as with an I/O thread before QEMU 9.</summary>
+    public bool StagesBackups { get; set; }
+
     public List<string> ExportWarnings { get; } = [];
 
     public string Backups => At("backups");

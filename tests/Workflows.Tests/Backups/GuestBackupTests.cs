@@ -43,6 +43,22 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H13_the_firmware_of_a_running_guest_is_read_before_its_disks_are_staged()
+    {
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.TryStartAsync(guest);
+        world.StagesBackups = true;
+        var command = new TestCommand(world.Nodes);
+        command.BeforeRequest = () => command.Sent.LastOrDefault()?.StartsWith("GET /v1/guest-tasks/", StringComparison.Ordinal) == true
+            ? world.WriteAsync(guest) : Task.CompletedTask;
+
+        await world.BackUpAsync(world.Nightly("mon"), command.Context);
+
+        await world.RestoreAsync("vm", "copy");
+        await world.AssertReadsAsync("copy", 1, 1);
+    }
+
+    [Fact]
     public async Task H13_an_unchanged_disk_whose_hold_was_lost_is_not_saved()
     {
         await world.AddGuestAsync("vm", 0, 1);

@@ -44,7 +44,7 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
         exports.ForEach(export => File.WriteAllBytes(export.Socket, world.Content.BytesOf(export.Volume)));
         var running = new TaskReply(id, "backup", volumes[0].Volume, "running", 0, CanCancel: true, Guest: new("vm", Exports: exports));
         tasks[id] = (running, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        return running;
+        return world.StagesBackups ? running with { Guest = new("vm") } : running;
     }
 
     public IReadOnlyList<TaskReply> List() => [];
