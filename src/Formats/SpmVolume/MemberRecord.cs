@@ -48,7 +48,10 @@ public sealed record MemberRecord(
     /// <summary>The host follows H6 to H9 for registered guests (flag 256).</summary>
     public bool KeepsGuests { get; init; }
 
-    private const uint GuestsFlag = 256;
+    /// <summary>The host tells a guest that is being restored in place from one that is moving (flag 512).</summary>
+    public bool KnowsRollbacks { get; init; }
+
+    private const uint GuestsFlag = 256, RollbacksFlag = 512;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
@@ -85,7 +88,7 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt32LittleEndian(
             sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
             | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0)
-            | (KeepsGuests ? GuestsFlag : 0));
+            | (KeepsGuests ? GuestsFlag : 0) | (KnowsRollbacks ? RollbacksFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -129,7 +132,11 @@ public sealed record MemberRecord(
             return RecordError.BadField;
         }
 
-        record = parsed with { MapsOversized = (flags & OversizedFlag) != 0, KeepsGuests = (flags & GuestsFlag) != 0 };
+        record = parsed with
+        {
+            MapsOversized = (flags & OversizedFlag) != 0, KeepsGuests = (flags & GuestsFlag) != 0,
+            KnowsRollbacks = (flags & RollbacksFlag) != 0,
+        };
         return RecordError.None;
     }
 

@@ -116,6 +116,10 @@ sealed class DefinitionStore(AttachmentService disks)
     public Task RequireSupportAsync(string name) => ReleaseGate.RequireAsync(
         host.Membership.ControlArea, $"guest '{name}' was not registered", host.Clock, member => member.KeepsGuests);
 
+    /// <summary>R41: an earlier release would complete the supposed move, and so let the guest start on half of its backup.</summary>
+    public Task RequireRollbackSupportAsync(string name) => ReleaseGate.RequireAsync(
+        host.Membership.ControlArea, $"guest '{name}' was not restored in place", host.Clock, member => member.KnowsRollbacks);
+
     public async Task<RegisteredGuest> CreateAsync(DomainXml guest)
     {
         await RequireSupportAsync(guest.Name);

@@ -63,6 +63,10 @@ sealed class GuestRestoration(
             throw Refusal.Conflict($"guest '{guest.Name}' is saved on this host. Start it and shut it down, or discard its memory with "
                 + $"'virsh managedsave-remove {guest.Word}'.");
         }
+        if (guest.Record is not { IsRollingBack: true })
+        {
+            await store.RequireRollbackSupportAsync(guest.Name);
+        }
         // A damaged record is replaced like any other.
         var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);
         (judged with { Xml = $"{portable.Root}", Firmware = archive.Firmware.Compress() }).Format();

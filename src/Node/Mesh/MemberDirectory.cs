@@ -172,7 +172,7 @@ sealed class MemberDirectory(
                 controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
                 reached,
                 NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
-                { MapsOversized = true, KeepsGuests = true });
+                { MapsOversized = true, KeepsGuests = true, KnowsRollbacks = true });
             if (written is not null)
             {
                 lock (gate)

@@ -182,12 +182,12 @@ sealed class GuestSite : IDisposable
     }
 
     /// <summary>A node that has restarted must do this again.</summary>
-    public void Announce(GuestHost host) => World.Await(host.CallAsync(async _ =>
+    public void Announce(GuestHost host, bool knowsRollbacks = true) => World.Await(host.CallAsync(async _ =>
     {
         var (member, id) = (host.Attachments!.Host.Membership, host.Attachments.Host.Id);
         await new MemberRecordStore(member.ControlArea).PublishAsync(id, sequence => new MemberRecord(
             member.ControlArea.Superblock.Pool, id, member.Generation, sequence, member.Identity.MachineId, new string('A', 64), "", 0,
-            FollowsStorageChanges: true) { KeepsGuests = true });
+            FollowsStorageChanges: true) { KeepsGuests = true, KnowsRollbacks = knowsRollbacks });
         return id;
     }));
 }
