@@ -331,7 +331,7 @@ public class VolumeTests(BtrfsDisk disk)
     }
 
     static Task RefusedAsync(string why, IPoolRequest request, OwnedPool pool) =>
-        Refusals.RefusedAsync(why, () => request.AskAsync(pool.Pool));
+        OvirtSpm.Tests.Shared.Refusals.RefusedAsync(why, () => request.AskAsync(pool.Pool));
 
     static Dictionary<string, string> Show(string subvolume) => Tool.Run("btrfs", "subvolume", "show", subvolume).Split('\n').Select(line => line.Split(':', 2)).Where(pair => pair.Length == 2)
         .DistinctBy(pair => pair[0].Trim()).ToDictionary(pair => pair[0].Trim(), pair => pair[1].Trim());

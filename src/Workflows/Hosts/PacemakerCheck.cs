@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using System.Xml;
 using System.Xml.Linq;
 
 namespace OvirtSpm.Workflows.Hosts;
@@ -8,6 +9,9 @@ namespace OvirtSpm.Workflows.Hosts;
 sealed partial class PacemakerCheck(XElement cib)
 {
     const string Place = "pacemaker";
+
+    /// <summary>With 5 s between them, these attempts outlast the failover of an SPM and the fencing of its host.</summary>
+    const int LeastAttempts = 40;
 
     static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
@@ -78,9 +82,11 @@ sealed partial class PacemakerCheck(XElement cib)
         {
             yield return $"a refused start of '{id}' is not repeated. Run 'crm_attribute -n start-failure-is-fatal -v false'";
         }
-        if (retriesStarts && !int.TryParse(Meta(guest, "migration-threshold"), CultureInfo.InvariantCulture, out _))
+        var isBounded = int.TryParse(Meta(guest, "migration-threshold"), CultureInfo.InvariantCulture, out var attempts) && attempts > 0;
+        if (retriesStarts && (!isBounded || attempts < LeastAttempts))
         {
-            yield return $"a refused start of '{id}' is repeated without end. Run {Set("migration-threshold", "60")}";
+            var harm = isBounded ? "is given up before its former host is fenced" : "is repeated without end";
+            yield return $"a refused start of '{id}' {harm}. Run {Set("migration-threshold", "60")}";
         }
         // Pacemaker dates a failure from the start of its operation, and ignores one that has expired.
         if (migrates && expiry > TimeSpan.Zero && expiry <= TimeoutOf(guest, "migrate_to"))
@@ -114,6 +120,10 @@ sealed partial class PacemakerCheck(XElement cib)
     /// <returns>Null if the text is not one of Pacemaker's durations.</returns>
     static TimeSpan? Duration(string? text)
     {
+        if (IsoTime().IsMatch(text ?? ""))
+        {
+            return XmlConvert.ToTimeSpan(text!.ToUpperInvariant());
+        }
         if (NumberWithUnit().Match(text ?? "") is not { Success: true, Groups: var parts })
         {
             return null;
@@ -128,6 +138,9 @@ sealed partial class PacemakerCheck(XElement cib)
             _ => null,
         };
     }
+
+    [GeneratedRegex(@"\APT(?=.)([0-9]{1,6}H)?([0-9]{1,6}M)?([0-9]{1,8}S)?\z", RegexOptions.IgnoreCase)]
+    private static partial Regex IsoTime();
 
     [GeneratedRegex(@"\A\s*([0-9]{1,8})\s*([a-zA-Z]*)\s*\z")]
     private static partial Regex NumberWithUnit();

@@ -37,6 +37,8 @@ public sealed class PacemakerCheckTests
     [InlineData("hosta", "hosta.example.org", "the same name")]
     [InlineData("\"false\"", "\"true\"", "start-failure-is-fatal")]
     [InlineData("\"60\"", "\"INFINITY\"", "migration-threshold")]
+    [InlineData("\"60\"", "\"1\"", "is given up before")]
+    [InlineData("1h", "PT1M", "a failed migration")]
     [InlineData("1h", "5s", "a failed migration of 'db' is repeated without end")]
     [InlineData("<group>", "<group><meta_attributes><nvpair name='resource-stickiness' value='0'/></meta_attributes>", "stickiness")]
     [InlineData("<op name=\"stop\" timeout=\"10m\"/>", "", "90 s for stop")]
