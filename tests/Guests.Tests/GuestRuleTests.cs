@@ -240,6 +240,26 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Equal("new", StoredNvram());
     }
 
+    [Fact]
+    public void The_encryption_of_a_disk_stays_in_its_record_and_in_each_definition()
+    {
+        var xml = Xml("encrypted", Disks[0], "<os><nvram template='/usr/share/plain.fd'/></os>")
+            .Replace($"{Disks[0]}'/>", $"{Disks[0]}'><encryption format='luks'/></source>");
+        site.Step(A, DefinitionAction.Register, $"{site.Render(A, DomainXml.Parse(xml)).Root}");
+        site.Step(B, DefinitionAction.Define);
+        Assert.Single(DomainXml.Parse(site.Stored()!.Xml).Root.Descendants("encryption"));
+        Assert.Single(DefinedOn(B)!.Root.Descendants("encryption"));
+    }
+
+    [Fact]
+    public void R41_a_rollback_is_refused_while_a_host_would_take_it_for_a_move()
+    {
+        site.Announce(B, knowsRollbacks: false);
+        var begin = new DefinitionStep(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data);
+        Assert.Contains("earlier release", Assert.Throws<Refusal>(() => site.Step(A, begin)).Message);
+        Assert.False(site.Stored()!.IsMoving);
+    }
+
     static void AssertFirmware(GuestHost host, string? nvram, string? tpm) =>
         Assert.Equal((nvram, tpm), (FirmwareOf(host)[0], FirmwareOf(host)[1]));
 

@@ -150,7 +150,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
         var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
-        var source = new XElement("source", element.Elements("source").Elements("seclabel"));
+        var source = new XElement("source", element.Elements("source").Elements("seclabel"), DomainEditor.ContentOptionsOf(disk));
         source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
         source.SetAttributeValue("alias", AliasInXml(top));
         if (!disk.ReadOnly && id != top.Slot!.Image)

@@ -24,8 +24,10 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     }
 
     /// <returns>Null unless the guest has a stored definition on this host.</returns>
-    public async Task<DomainXml?> FindAsync(RegisteredGuest guest) => folder.HasLibvirt && File.Exists(folder.DefinitionOf(guest.Name))
-        && await ReadAsync(guest.Name) is var local && local.Uuid == guest.Uuid ? local : null;
+    /// <remarks>libvirt is asked by UUID, because virsh takes a name of digits for the id of a running domain.</remarks>
+    public async Task<DomainXml?> FindAsync(RegisteredGuest guest) =>
+        folder.HasLibvirt && LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name))?.Uuid == guest.Uuid
+            ? await ReadAsync($"{guest.Uuid}") : null;
 
     /// <summary>Like <see cref="FindAsync"/>, but also finds a guest that was renamed with <c>virsh domrename</c>.</summary>
     public async Task<DomainXml?> FindUnderAnyNameAsync(RegisteredGuest guest)
@@ -74,7 +76,8 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     /// <summary>Records that libvirt's definition has no edits. It can differ from the pool's, because libvirt adds defaults.</summary>
     async Task AcceptAsync(RegisteredGuest guest)
     {
-        folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(await sources.MakePortableAsync(await ReadAsync(guest.Name))));
+        var defined = await sources.MakePortableAsync(await ReadAsync($"{guest.Uuid}"));
+        folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(defined));
         checks.TryRemove(guest.Uuid, out _);
     }
 

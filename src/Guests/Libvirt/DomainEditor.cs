@@ -154,6 +154,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return Renewed(disk.Xml, fresh, keepsOptions: true);
     }
 
+    /// <summary>The children of a disk's source without which the guest would read other bytes.</summary>
+    public static IEnumerable<XElement> ContentOptionsOf(DomainDisk disk) =>
+        disk.Element.Elements("source").Elements().Where(child => child.Name.LocalName is "encryption" or "slices");
+
     /// <summary>A registered guest's disk element for this host. It keeps the options that the hook accepts.</summary>
     public XElement Render(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
@@ -221,6 +225,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "shareable" or "readonly").Remove();
         element.Add(fresh.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "readonly"));
         element.Element("source")!.Add(old.Element.Descendants("seclabel").DistinctBy(label => (string?)label.Attribute("model")));
+        element.Element("source")!.Add(ContentOptionsOf(old));
         if (element.Element("driver") is not { } driver)
         {
             element.Add(driver = new XElement("driver"));

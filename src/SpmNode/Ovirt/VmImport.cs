@@ -38,6 +38,12 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
             review.Problems.Add("the pool has another guest of that name. Unregister it, and rename it with 'virsh domrename'");
         }
         portable = review.Problems is [] ? new GuestXml(review, host).Build() : null;
+        // libvirt derives the path from the name, so the VM would get the variables of a guest that has or had that name.
+        if (portable is not null && FirmwareFiles.Of(DomainXml.Parse($"{portable}"), "").Nvram is { } nvram && File.Exists(nvram))
+        {
+            review.Problems.Add($"{nvram} has the UEFI variables of another guest. Move that file; if its guest still exists, put the "
+                + "new path into its <nvram> with 'virsh edit'");
+        }
         if (registered is not null || defined.Contains(uuid, StringComparison.Ordinal))
         {
             // From here on the guest's own definition counts, and the OVF only becomes more outdated.

@@ -25,11 +25,6 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     public async Task<BackupOutcome> RunAsync(IReadOnlyList<DomainNode> nodes)
     {
         await SurveyAsync(nodes);
-        foreach (var domain in domains)
-        {
-            await using var node = context.Connect(domain.Node.Url);
-            await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory);
-        }
         var catalog = new BackupCatalog(directory, PlainFile.OpenImage, images: []);
         var selection = await SelectAsync(catalog);
         if (request.IsAutomatic)
@@ -47,7 +42,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     {
         if (!CoversHost)
         {
-            domains.Add(await DomainSurvey.ReadAsync(context, nodes[0], request.On));
+            await AddDomainAsync(nodes[0]);
             return;
         }
         // A domain whose storage hangs must not delay the others.
@@ -55,7 +50,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         {
             try
             {
-                domains.Add(silence is null ? await DomainSurvey.ReadAsync(context, node, request.On) : throw silence);
+                await AddDomainAsync(silence is null ? node : throw silence);
             }
             catch (Refusal failed)
             {
@@ -67,6 +62,14 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         {
             throw new Refusal(((Refusal)failures[0]).Code, string.Join('\n', failures.Select(failure => failure.Message)));
         }
+    }
+
+    async Task AddDomainAsync(DomainNode domain)
+    {
+        var survey = await DomainSurvey.ReadAsync(context, domain, request.On);
+        await using var node = context.Connect(domain.Url);
+        await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory);
+        domains.Add(survey);
     }
 
     async Task<BackupSelection> SelectAsync(BackupCatalog catalog)

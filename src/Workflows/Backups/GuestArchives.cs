@@ -133,11 +133,12 @@ static class GuestArchives
             throw NotFound(catalog, guest, checkpoint, own);
         }
         var newest = NewestFirst(found.Select(one => one.Stored), catalog).First();
-        var uuids = found.Where(one => one.Stored.Folder == newest.Folder).Select(one => one.Stored.Uuid).Distinct().Order().ToList();
-        if (uuids.Count > 1)
+        // Two hosts may each back up a guest of that name, into checkpoints of their own.
+        var guests = NewestFirst(found.Select(one => one.Stored), catalog).DistinctBy(one => one.Uuid).ToList();
+        if (guests.Count > 1)
         {
-            throw Refusal.Invalid($"checkpoint '{newest.Checkpoint}' has several guests named '{guest}'. "
-                + $"Specify one by its UUID: {string.Join(", ", uuids)}.");
+            throw Refusal.Invalid($"the backups have several guests named '{guest}'. Specify one by its UUID: "
+                + string.Join(", ", guests.Select(one => $"{one.Uuid} (last in checkpoint '{one.Checkpoint}')")) + ".");
         }
         return found.Find(one => one.Stored == newest);
     }

@@ -59,6 +59,22 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_domain_that_does_not_recognize_the_directory_does_not_stop_the_others()
+    {
+        await world.AddGuestAsync("first", 0);
+        await world.AddGuestAsync("second", 1);
+        using var meter = new Meter("test");
+        var ages = new BackupAges(world.At(""), Guid.NewGuid(), meter, TimeProvider.System);
+        ages.Record(new BackupLocation(Environment.MachineName, world.Backups, "/", Marker: ".spm-backups-lost"));
+        world.Nodes[1].Backups = ages;
+
+        var outcome = await world.TryBackUpAsync(world.Nightly("mon"));
+
+        Assert.Equal("first-0", Assert.Single(outcome.Written).Alias);
+        Assert.Contains("--new-directory", Assert.Single(outcome.Failures).Message);
+    }
+
+    [Fact]
     public async Task H13_an_unchanged_disk_whose_hold_was_lost_is_not_saved()
     {
         await world.AddGuestAsync("vm", 0, 1);

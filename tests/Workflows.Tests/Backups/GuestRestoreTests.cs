@@ -147,6 +147,19 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_name_that_two_guests_have_in_different_checkpoints_is_refused()
+    {
+        world.Guests[0] = new ModelGuest("former", guest.Uuid);
+        var namesake = await world.AddGuestAsync("other", 0);
+        world.Guests[1] = new ModelGuest("vm", namesake.Uuid) { Disks = { ["vda"] = namesake.Disks["vda"] } };
+        await world.BackUpAsync(world.Manual("tue", "vm"));
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
+
+        Assert.Contains($"{namesake.Uuid} (last in checkpoint 'tue'), {guest.Uuid}", refused.Message);
+    }
+
+    [Fact]
     public async Task In_place_refuses_a_disk_that_a_guest_on_another_host_uses()
     {
         await using var elsewhere = await BackupWorld.StartAsync();
