@@ -3,12 +3,15 @@ namespace OvirtSpm.VolumeOps;
 /// <summary>R24: reports the journal's record of a request as a task, even if a former SPM handled it.</summary>
 static class TaskRecall
 {
+    const string Recovery = "its SPM has stopped. The present one completes it or rolls it back once that host has returned or is fenced. "
+        + "If that host is powered off, see 'spm host confirm-dead'.";
+
     /// <param name="describe">Describes a volume's current state; null if it has been deleted.</param>
     /// <returns>Null if the journal has no record of the request.</returns>
     public static TaskReply? Find(IRequestLog journal, RequestId id, Func<Guid, VolumeReply?> describe) => journal.Find(id) switch
     {
         { Answer: { } answer } => Of(id, answer, describe(answer.Volume)),
-        { IsOpen: true } => new($"{id}", "", "", "running", 0, CanCancel: false),
+        { IsOpen: true } => new($"{id}", "", "", "running", 0, CanCancel: false) { Details = new([]) { Waits = Recovery } },
         _ => null,
     };
 

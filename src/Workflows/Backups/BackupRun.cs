@@ -112,7 +112,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
                 Fail($"'{name}' was not backed up", unknown);
             }
         }
-        return found;
+        return [.. found.DistinctBy(disk => disk.Top.Volume)];
     }
 
     async Task RunAutomaticAsync(BackupSelection selection, BackupCatalog catalog)

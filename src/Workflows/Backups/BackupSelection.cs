@@ -47,7 +47,8 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
         var host = domains[0].Status.Name;
         if (disks is [])
         {
-            throw Refusal.NotFound($"host '{host}' has no guest '{name}' with disks in this pool. Specify the disks, or use --all.");
+            throw Refusal.NotFound($"host '{host}' has no guest '{name}' with disks in this pool. Run the backup on its host, or "
+                + "specify the disks.");
         }
         if (disks.Find(disk => disk is { Top.ActiveOn: not [], WatchedAs: null, IsWrittenHere: false }) is { } active)
         {

@@ -143,6 +143,20 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     async Task<VolumeReply> ImportAsync(RestoreTarget target, CreateVolumeRequest request)
     {
         await using var pool = target.OpenTransfer(context.Connect);
-        return await context.WithBarAsync("restoring", progress => pool.ImportAsync(request, content, progress, context.Stop));
+        try
+        {
+            return await context.WithBarAsync("restoring", progress => pool.ImportAsync(request, content, progress, context.Stop));
+        }
+        catch (Refusal busy) when (busy.Code == RefusalCode.Conflict && target.Place is null)
+        {
+            // The SPM keeps the upload of a killed command, and with it the disk's lock, until the upload times out.
+            await using var node = context.Connect(target.Url!);
+            if (!(await node.TasksAsync()).Any(task => task is { Kind: "upload", HasEnded: false }))
+            {
+                throw;
+            }
+            throw Refusal.Conflict($"{busy.Message} If an earlier restore of this disk was killed, find its upload with "
+                + "'spm task list', end it with 'spm task cancel', and repeat this command.").Because(busy.Reason);
+        }
     }
 }

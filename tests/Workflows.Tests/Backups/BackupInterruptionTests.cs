@@ -65,9 +65,17 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
             var chain = BackupSet.ChainIn(world.Catalog, "vm-0", null, DateTimeOffset.UtcNow).ToList();
             var (content, newest) = await BackupSet.OpenAsync(chain, null, PlainFile.OpenImage, context.Stop);
             using var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);
-            await new DiskRestore(context, newest.Manifest, source, null, null).RunAsync(null, inPlace: true);
+            Task RestoreAsync() => new DiskRestore(context, newest.Manifest, source, null, null).RunAsync(null, inPlace: true);
+            try
+            {
+                await RestoreAsync();
+            }
+            catch (Refusal open) when (open.Message.Contains("'spm task cancel'"))
+            {
+                await world.ExpireTransfersAsync();
+                await RestoreAsync();
+            }
         },
-        checkInterrupted: world.ExpireTransfersAsync,
         check: async () =>
         {
             await world.AssertReadsAsync("vm", 1, 2, 2);
