@@ -84,6 +84,7 @@ public sealed class NodeMetrics : IDisposable
         Gauge("spm_nbd_held_writes", null, "Guest writes waiting past the end of their volume.", now => now.HeldWrites);
         Gauge("spm_guests_on_storage_error", null,
             "Watched guests that QEMU has paused on a storage error.", now => now.GuestsOnStorageError);
+        Gauge("spm_guests_paused", null, "Watched guests that are paused for lack of space or on an I/O error.", now => now.GuestsPaused);
         Gauge("spm_peers_reached", null,
             "Hosts reachable from this host over the network; absent without host messaging.", now => now.PeersReached);
         Gauge("spm_peers_unreachable", null, "Hosts that are alive on the LUN but unreachable from this host over the network; "

@@ -37,7 +37,11 @@ public sealed record NodeReadings(
     int GuestsOnStorageError = 0,
     int? PeersReached = null,
     int? PeersUnreachable = null,
-    bool IsInterim = false);
+    bool IsInterim = false)
+{
+    /// <summary>Watched guests that are paused for lack of space or on any I/O error.</summary>
+    public int GuestsPaused { get; init; }
+}
 
 /// <summary>Paths to one device of the domain.</summary>
 public sealed record PathReading(string Device, int Usable, int Failed)

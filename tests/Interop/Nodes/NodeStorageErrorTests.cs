@@ -42,6 +42,7 @@ public sealed class NodeStorageErrorTests
             StringComparison.Ordinal);
         var metrics = await node.MetricsAsync();
         Assert.Contains("spm_guests_on_storage_error 1", metrics, StringComparison.Ordinal);
+        Assert.Contains("spm_guests_paused 1", metrics, StringComparison.Ordinal);
         Assert.Contains("spm_guest_pauses_total{reason=\"storage\"} 1", metrics, StringComparison.Ordinal);
         Assert.Contains("spm_guest_resumes_total{reason=\"storage\"} 0", metrics, StringComparison.Ordinal);
 

@@ -63,7 +63,8 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             HostReport.Leading, Epoch: 0, LeaseMarginSeconds: null, node.Seen.Space.FreeBytes, node.Seen.Volumes.Count, HeldWrites: 0,
             WatchdogUnsafe: false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,
-            SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level, GuestsOnStorageError: guests.OnStorageError.Count());
+            SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level,
+            GuestsOnStorageError: guests.OnStorageError.Count()) { GuestsPaused = guests.PauseWarnings.Count() };
         return node;
     }
 }
