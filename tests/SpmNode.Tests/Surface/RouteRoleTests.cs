@@ -84,6 +84,7 @@ public sealed class RouteRoleTests
         Operator POST /v1/guest-tasks
         Operator GET /v1/backup-locations
         Operator POST /v1/backup-locations
+        Viewer GET /v1/backups
         Operator POST /v1/backups
         Operator DELETE /v1/guest-tasks/{task}
         Operator POST /v1/guest-tasks/{task}/finish

@@ -191,6 +191,11 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await SubmitAsync(page, "Snapshot scratch", "new", "Took a snapshot");
         await SubmitAsync(page, "Resize scratch", "1", "Enter more than");
         await SubmitAsync(page, "Resize scratch", "50", "Resized");
+        await page.GetByRole(AriaRole.Button, new() { Name = "Delete scratch@..", Exact = true }).ClickAsync();
+        await page.Locator("#ask-yes").DispatchEventAsync("click", new { detail = 2, cancelable = true });
+        await Expect(page.Locator("#ask-yes")).ToHaveTextAsync("Delete snapshot");
+        await page.Keyboard.PressAsync("Escape");
+        Assert.Empty(pool.Tasks.List());
         await SubmitAsync(page, "Delete scratch@..", "", "Deleted snapshot");
         await SubmitAsync(page, "Delete scratch", "db", "not the name");
         pool.Node.Found = pool.Volumes[8] with { Alias = "kept" };
@@ -218,6 +223,16 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var served = await ServeAsync(Role.Operator);
         await SubmitAsync(await chromium.OpenAsync(served.Url), "Snapshot db", "now", tasks.Error);
         Assert.Equal([pool.Volumes[0].Volume], Assert.IsType<GuestWork.Snapshot>(Assert.Single(tasks.Begun)).Disks);
+    }
+
+    [Fact]
+    public async Task A_host_whose_node_is_stopped_stays_listed_while_its_disks_are_in_use()
+    {
+        pool.Hosts[1].State = "free";
+        await using var served = await ServeAsync();
+        var page = await chromium.OpenAsync(served.Url);
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The node of hostb is stopped");
+        await Expect(page.Locator("#hosts tbody tr").Nth(1)).ToContainTextAsync("hostbSPMnode stopped");
     }
 
     [Fact]

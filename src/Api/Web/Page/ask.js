@@ -6,6 +6,8 @@ const box = find('ask');
 let current;
 
 find('ask-no').addEventListener('click', () => box.close());
+// The dialog can open under the pointer, where the second click of a double click would confirm it.
+find('ask-yes').addEventListener('click', (event) => { if (event.detail > 1) event.preventDefault(); });
 find('ask-choice').addEventListener('change', followChoice);
 box.querySelector('form').addEventListener('submit', (event) => { event.preventDefault(); run(current); });
 

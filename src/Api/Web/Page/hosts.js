@@ -2,7 +2,7 @@ import { confirm } from './ask.js';
 import { buttons, find, list, make, say } from './dom.js';
 import { count, many, span } from './format.js';
 import { ask } from './node.js';
-import { hasVolumes, isLost, leader, may, pool } from './pool.js';
+import { hasVolumes, isLocal, isLost, isStoppedInUse, leader, may, pool } from './pool.js';
 
 const usual = 5;
 let all = false;
@@ -10,7 +10,8 @@ let all = false;
 find('hosts-all').addEventListener('click', () => { all = !all; drawHosts(); });
 
 export function drawHosts() {
-  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, says: stateOf(host) })).filter((host) => host.state !== 'free')
+  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, says: stateOf(host) }))
+    .filter((host) => host.state !== 'free' || isStoppedInUse(host))
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
   const shown = all ? hosts : hosts.slice(0, Math.max(usual, hosts.filter((host) => rank(host) < 2).length));
   list(find('hosts').tBodies[0], shown, (host) => host.id, create, draw);
@@ -21,6 +22,7 @@ export function drawHosts() {
 const rank = (host) => host.role === 'spm' ? 0 : host.says.level ? 1 : 2;
 
 function stateOf(host) {
+  if (isStoppedInUse(host)) return { text: 'node stopped', more: 'disks are still in use', level: 'care' };
   if (host.kind === 'other') return { text: 'another program', level: 'care' };
   if (host.kind !== 'node') return { text: host.kind === 'left' ? 'left while joining' : 'joining' };
   if (isLost(host)) return { text: host.state === 'dead' ? 'dead' : 'lost', more: `silent for ${span(host.since ?? 0)}`, level: 'bad' };
@@ -50,7 +52,7 @@ function draw(row, host) {
   state.className = host.says.level ?? '';
   say(state.firstChild, host.says.text);
   say(state.lastChild, host.says.more ?? '');
-  say(lease, host.margin === undefined ? '–' : `${host.margin} of ${host.lasts} s`);
+  say(lease, host.margin === undefined || !host.lasts ? '–' : `${host.margin} of ${host.lasts} s`);
   lease.className = host.margin < host.lasts / 3 ? 'bad' : '';
   say(build, (host.build ?? '').replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1'));
   build.title = host.build ?? '';
@@ -60,7 +62,7 @@ function draw(row, host) {
 function actionsOf(host) {
   if (!may('admin') || host.kind !== 'node') return [];
   if (host.state === 'dead') return [hasVolumes(host) ? ['Confirm dead', () => askConfirmDead(host)] : ['Forget', () => askForget(host)]];
-  if (isLost(host)) return [];
+  if (isLost(host) || host.state === 'free' || isLocal()) return [];
   const actions = [[host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)]];
   if (!leader()) return actions;
   if (host.role === 'spm') actions.unshift(['Hand over', () => askHandOver(null)]);
@@ -108,7 +110,7 @@ function askMaintenance(host) {
   const on = !host.maintenance;
   confirm({
     title: on ? `Put ${host.name} into maintenance?` : `Take ${host.name} out of maintenance?`,
-    text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It will not become SPM during maintenance. `
+    text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It will not become this domain's SPM meanwhile. `
       + 'Its guests and volumes stay where they are.' : 'It may become SPM again.',
     yes: on ? 'Begin maintenance' : 'End maintenance',
     call: () => ask('POST', `/hosts/${encodeURIComponent(host.name)}/wishes`, { maintenance: on }),

@@ -65,6 +65,7 @@ export function rename(disk) {
     name: { label: 'Name', value: disk.name },
     call: async (_, alias) => {
       await checkName(alias);
+      await requireName(disk, disk.name);
       return ask('POST', `/volumes/${disk.id}/changes`, { change: 'describe', alias, unique: true });
     },
     done: (reply) => `Renamed ${disk.name} to ${reply.alias}.`,

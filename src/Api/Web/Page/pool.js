@@ -53,6 +53,11 @@ export const isLost = (host) => host.kind === 'node' && (host.state === 'fail' |
 export const hasVolumes = (host) =>
   [...pool.volumes.values()].some((volume) => volume.on?.some((place) => place.split(', ')[0] === host.name));
 
+// The guests of a host whose node was stopped keep running, but nothing extends their disks.
+export const isStoppedInUse = (host) => host.state === 'free' && hasVolumes(host);
+
+export const isLocal = () => ['btrfs', 'thin'].includes(pool.node.kind);
+
 // Only its own disks fill a LUN, so their growth is harmless while all of them fit at their maximum.
 export const mayFill = (space) => pool.node.kind !== 'block' || space.level !== 'ample' || space.promisedBytes > space.sizeBytes;
 
@@ -106,6 +111,9 @@ export function verdict() {
   if (idle.length) {
     fact('care', areLost(idle), `No disk is in use on ${names(idle)}. Restart the node, or boot the machine. `
       + 'If it is gone for good, an admin removes it with "Forget".');
+  }
+  for (const { name } of hosts.filter(isStoppedInUse)) {
+    fact('care', `the node of ${name} is stopped`, `Disks are still in use on ${name}, and cannot grow until its node runs again.`);
   }
   for (const host of hosts.filter((one) => one.silence && !lost.includes(one) && !said.some((other) => other.text.includes(one.name)))) {
     said.push({ level: 'care', hosts: [], text: `${host.name} renews its lease, but its node does not answer: ${host.silence}` });

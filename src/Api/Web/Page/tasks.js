@@ -51,7 +51,8 @@ function draw({ cells: [name, started, state, acts] }, task) {
 function askCancel(task) {
   confirm({
     title: `Cancel: ${task.kind} ${task.subject}?`,
-    text: `${percent(task)} complete. Partial work is rolled back, and the task has to be started again.`,
+    text: `${percent(task)} complete. The disk keeps its data, and the task has to be started again. `
+      + 'A snapshot whose deletion is cancelled may no longer be usable.',
     yes: 'Cancel the task',
     call: () => ask('DELETE', `/disk-tasks/${encodeURIComponent(task.id)}`),
     done: (reply) => `The task is ${reply.state}.`,
