@@ -19,7 +19,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
 
     private readonly SemaphoreSlim talking = new(1);
     private readonly NodeCache nodes = new();
-    private volatile Channel<GuestEvent> events = Channel.CreateUnbounded<GuestEvent>();
+    private volatile Channel<GuestEvent> events = NewEvents();
 
     public string Name => transport.Name;
 
@@ -35,7 +35,7 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
     {
         while (!stop.IsCancellationRequested)
         {
-            events = Channel.CreateUnbounded<GuestEvent>();
+            events = NewEvents();
             nodes.Clear();
             Task greeted = WithSessionAsync(_ => Task.FromResult(true), stop);
             await greeted.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -75,6 +75,9 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
         if (!await IfPausedByErrorAsync(qemu => qemu.KillAsync(default), stop))
             throw new QmpSessionException("its manager has changed its state");
     }
+
+    /// <summary>As with a QMP session, an event reaches the watch on the thread that reports it, and so in order with the polls.</summary>
+    private static Channel<GuestEvent> NewEvents() => Channel.CreateUnbounded<GuestEvent>(new() { AllowSynchronousContinuations = true });
 
     /// <summary>Runs the action only if the guest is still paused on an I/O error: its manager may have resumed or migrated it.</summary>
     private Task<bool> IfPausedByErrorAsync(Func<IGuestSession, Task> act, CancellationToken stop) => WithSessionAsync(async qemu =>
