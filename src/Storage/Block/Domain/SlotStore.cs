@@ -8,6 +8,9 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
 {
     const int SlotsPerRead = 128;
 
+    /// <summary>A read spans up to this many slots that nobody asked for, which costs less than another request.</summary>
+    const int LongestGap = 4;
+
     readonly SlotLayout layout = layout ?? SlotLayout.Current;
 
     public async Task<SlotReading> ReadAsync(int slot)
@@ -21,9 +24,9 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
     public async Task<IReadOnlyDictionary<int, SlotReading>> ReadAsync(IEnumerable<int> slots)
     {
         var found = new Dictionary<int, SlotReading>();
-        foreach (var group in slots.Distinct().Order().GroupBy(slot => slot / SlotsPerRead))
+        foreach (var group in Batches(slots))
         {
-            var (first, last) = (group.First(), group.Last());
+            var (first, last) = (group[0], group[^1]);
             var size = (last - first + 1) * layout.StrideBytes;
             var buffer = ArrayPool<byte>.Shared.Rent(size);
             await area.ReadAsync(layout.OffsetBytes(first), buffer.AsMemory(0, size));
@@ -35,6 +38,20 @@ sealed class SlotStore(ILeaseArea area, Guid domain, SlotLayout? layout = null)
             ArrayPool<byte>.Shared.Return(buffer);
         }
         return found;
+    }
+
+    static List<List<int>> Batches(IEnumerable<int> slots)
+    {
+        List<List<int>> batches = [];
+        foreach (var slot in slots.Distinct().Order())
+        {
+            if (batches is not [.., var last] || slot - last[0] >= SlotsPerRead || slot - last[^1] - 1 > LongestGap)
+            {
+                batches.Add([]);
+            }
+            batches[^1].Add(slot);
+        }
+        return batches;
     }
 
     /// <summary>Writes the text and the record that confirms it; durable on return.</summary>
