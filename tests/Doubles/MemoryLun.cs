@@ -51,6 +51,9 @@ sealed class MemoryLun : ILun
     /// <summary>Called with the offset before a read; what it throws is what the read fails with.</summary>
     public Action<long>? BeforeRead { get; set; }
 
+    /// <summary>Called with the offset and the length of each successful read.</summary>
+    public Action<long, int>? AfterRead { get; set; }
+
     /// <summary>The size that the kernel reports after the LUN has shrunk.</summary>
     public long? ShrunkBytes { get; set; }
 
@@ -165,6 +168,7 @@ sealed class MemoryLun : ILun
             lun.RefuseDead();
             lun.BeforeRead?.Invoke(start + offset);
             lun.disk.Read(start + offset, buffer.Span);
+            lun.AfterRead?.Invoke(start + offset, buffer.Length);
             return new ValueTask(lun.Reads);
         }
 

@@ -21,6 +21,19 @@ public sealed class TakeoverFormatTests
     }
 
     [Fact]
+    public void The_slot_changes_have_their_fields_where_they_are_documented()
+    {
+        var (record, sector) = (new SlotChanges(Pool, 7, Count: 0, Recent: []).With(3).With(0x0102), new byte[512]);
+        record.Format(sector);
+        Assert.Equal("SPMSCHG\n"u8.ToArray(), sector[..8]);
+        Assert.Equal("0700000000000000" + "0200000000000000" + $"{Pool:N}" + "020103000000", Convert.ToHexStringLower(sector, 16, 38));
+        Assert.Equal((RecordError.None, record), (SlotChanges.TryParse(sector, Pool, out var read), read));
+        Assert.Equal((RecordError.OtherPool, null), (SlotChanges.TryParse(sector, Guid.Empty, out read), read));
+        (record with { Count = 3 }).Format(sector);
+        Assert.Equal((RecordError.BadField, null), (SlotChanges.TryParse(sector, Pool, out read), read));
+    }
+
+    [Fact]
     public void Tags_read_as_they_were_written()
     {
         string[] tags = ["SPM_OPEN=7_2_3", "SPM_SPARED=14_4096_900_8192_900", $"SPM_FENCED=2_{Pool:N}"];

@@ -104,8 +104,7 @@ public sealed class DiskRemovalTests
         await pool.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "db" });
         var branch = await CreateAsync(pool, first, "trial");
         // Release 1.1.0 wrote no label.
-        await term.Term.Volumes.ChangeSlotAsync(
-            branch.Slot!.Value, Guid.Parse(branch.Volume), term.Domain.Slots, slot => slot.WithDiskId(null));
+        await term.Term.Volumes.ChangeSlotAsync(branch.Slot!.Value, Guid.Parse(branch.Volume), slot => slot.WithDiskId(null));
 
         await pool.AskAsync(whole);
 

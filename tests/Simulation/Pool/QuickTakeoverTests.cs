@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Formats.SpmVolume;
 using static OvirtSpm.Simulation.Pool.FailoverScenario;
 
 namespace OvirtSpm.Simulation.Pool;
@@ -47,6 +48,26 @@ public sealed class QuickTakeoverTests
         Assert.Contains("interim", departure.Message, StringComparison.Ordinal);
         world.RunUntil(IsFull, Seconds(146) - (world.Scheduler.Now - diedAt), "a full term");
         Assert.True(world.Scheduler.Now - diedAt > world.Timing.HostDead - Seconds(1));
+    }
+
+    [Fact]
+    public void R54_only_a_full_term_lets_the_hosts_keep_the_slots_that_they_read()
+    {
+        var world = Settled(Quick, 1);
+        var (spm, former) = (world.Leader!, world.Leader!.LeadingTerm!.Fence.Epoch);
+        spm.Reset();
+        Serves(world, within: 6);
+        Assert.Equal((spm.Id, former), (world.Leader!.LeadingTerm!.Fence.Deposed, AnnouncedEpoch()));
+        world.RunUntil(IsFull, Seconds(146), "a full term");
+        Assert.Equal(world.Leader!.LeadingTerm!.Fence.Epoch, AnnouncedEpoch());
+
+        ulong AnnouncedEpoch()
+        {
+            var sector = new byte[world.Domain.SectorSize];
+            Assert.True(world.Domain.Spm.ReadAsync(SpmLayout.SlotChangesOffsetBytes, sector).AsTask().IsCompletedSuccessfully);
+            SlotChanges.TryParse(sector, world.Domain.Superblock.Pool, out var changes);
+            return changes!.Epoch;
+        }
     }
 
     [Theory]

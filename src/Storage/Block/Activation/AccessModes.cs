@@ -26,7 +26,7 @@ sealed class AccessModes(
             }
             else
             {
-                var view = there.ReadOnly ? await UpgradeAsync(there, alone) : await LunReader.ViewAsync(domain);
+                var view = there.ReadOnly ? await UpgradeAsync(there, alone) : await LunReader.ViewAsync(domain, $"{volume}");
                 await relocation.FollowAsync(there, view.Group);
                 var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
                 var size = Math.Min(VolumeExporter.SizeOf(found, view.Group), there.Export.AddressableBytes);
@@ -45,7 +45,8 @@ sealed class AccessModes(
     public async Task StandByAsync(Guid volume, bool holdsReads)
     {
         var there = active.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
-        if (!await there.Export.StandByAsync(async () => TableOf(await LunReader.SettledViewAsync(domain, clock), volume), holdsReads))
+        async Task<SegmentTable> ReadTableAsync() => TableOf(await LunReader.SettledViewAsync(domain, clock, $"{volume}"), volume);
+        if (!await there.Export.StandByAsync(ReadTableAsync, holdsReads))
         {
             throw Refusal.Conflict($"volume {volume} is mapped without a tail device, which a migration needs. Deactivate it if it was "
                 + "activated by hand, and set \"activation\": \"auto\" for the node.");
@@ -70,7 +71,7 @@ sealed class AccessModes(
         {
             await maps.SetAsync(there.Slot, ActivationMode.ReadWrite, membership.Generation);
             await RefuseOthersAsync(there, alone);
-            var view = await LunReader.SettledViewAsync(domain, clock);
+            var view = await LunReader.SettledViewAsync(domain, clock, $"{there.Volume}");
             var volume = GuestDisk.Usable(view.Find($"{there.Volume}"), readOnly: alone, view.Volumes);
             RelocationFollower.RefuseRelocating(view.Group, there.Volume);
             await relocation.FollowAsync(there, view.Group);

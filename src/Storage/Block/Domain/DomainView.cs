@@ -26,17 +26,30 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         return new DomainView(domain, group, VolumeCatalogue.Join(domain.Uuid, facts, slots.GetValueOrDefault));
     }
 
-    /// <summary>Reads a partial view that is valid for one volume, from only the slots that it depends on.</summary>
-    /// <param name="reference">A UUID or alias. Resolving an alias requires reading all slots, except on the SPM's host.</param>
-    public static async Task<DomainView> ReadAsync(PoolDomain domain, VolumeGroup group, string? reference)
+    /// <summary>R54: returns all volumes, but reads only the slots that have changed since this host last read them.</summary>
+    /// <inheritdoc cref="SlotCache.ReadAsync"/>
+    public static async Task<DomainView> UpdateAsync(PoolDomain domain, VolumeGroup group, bool rereadAll = false)
+    {
+        var slots = await domain.SlotCache.ReadAsync(group, rereadAll);
+        var volumes = VolumeCatalogue.Join(domain.Uuid, group.LogicalVolumes.Select(Facts), slots.GetValueOrDefault);
+        return new DomainView(domain, group, volumes);
+    }
+
+    /// <summary>Reads a view that is valid for one volume. The slots that it depends on always come from the LUN.</summary>
+    /// <param name="reference">Whatever <see cref="Find(string)"/> accepts.</param>
+    public static async Task<DomainView> ReadAsync(PoolDomain domain, VolumeGroup group, string reference)
     {
         if (Guid.TryParseExact(reference, "D", out var uuid) && group.Find($"{uuid}") is not null)
         {
             return await AroundAsync(domain, group, [uuid]);
         }
-        return reference is not null && domain.SpmView()?.Called(reference).ToList() is [var named]
-            && await AroundAsync(domain, group, [named.Uuid]) is var view && view.Called(reference).Any()
-            ? view : await ReadAsync(domain, group);
+        var all = await UpdateAsync(domain, group);
+        if (all.Match(reference) is not { } named)
+        {
+            return all;
+        }
+        var view = await AroundAsync(domain, group, [named.Uuid]);
+        return view.Match(reference)?.Name == named.Name ? view : await UpdateAsync(domain, group, rereadAll: true);
     }
 
     /// <summary>Reads a partial view that is valid for these volumes and their chains.</summary>
@@ -52,6 +65,8 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
         // The slot's parent is authoritative, and after damage or an interrupted update it may differ from the tags. Read all slots then.
         return view.Parents.All(parent => view.Find(parent) is not null) ? view : await ReadAsync(domain, group);
     }
+
+    VolumeInfo? Match(string reference) => (VolumeReference.Resolve(reference, Volumes) as VolumeResolution.Found)?.Volume;
 
     public IEnumerable<VolumeInfo> Called(string alias) => ByAlias[alias];
 

@@ -12,6 +12,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
     PoolDomain(ILun lun, VolumeGroup group, DomainMetadata description, PoolTags tags) : base(lun, group, description, tags)
     {
         Seen = new SeenMetadata(group);
+        SlotCache = new SlotCache(this);
         Spm = Window(SpecialVolumes.Spm);
         SpmOffset = OffsetOf(SpecialVolumes.Spm);
     }
@@ -113,10 +114,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
     /// <summary>What this process has seen of the metadata.</summary>
     public SeenMetadata Seen { get; }
 
-    /// <summary>
-    /// Returns the SPM's in-memory view of all volumes while this host is SPM, and thus the only writer of slots; otherwise null.
-    /// </summary>
-    public Func<DomainView?> SpmView { get; set; } = () => null;
+    public SlotCache SlotCache { get; }
 
     /// <summary>Reads the current metadata. If the headers have not changed since the last call, the cached text is returned.</summary>
     /// <remarks>

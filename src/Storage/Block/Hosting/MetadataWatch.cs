@@ -53,7 +53,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
                 && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
                 && (group.Version != last?.Group.Version || age >= SlotInterval))
             {
-                archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.ReadAsync(domain, group)));
+                archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.UpdateAsync(domain, group, rereadAll: true)));
                 archivedAt = clock.GetTimestamp();
             }
         }

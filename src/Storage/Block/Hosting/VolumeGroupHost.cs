@@ -32,9 +32,6 @@ sealed class VolumeGroupHost(
 
     public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
 
-    /// <inheritdoc cref="AliasLookup.ResolveAsync"/>
-    public Func<string, Task<string>> Resolve { get; init; } = Task.FromResult;
-
     /// <summary>Requests the device view of the node at a URL; null if there is no network.</summary>
     public Func<string, DeviceViewRequest, Task<DeviceViewReply>>? AskHost { get; init; }
 
@@ -50,6 +47,7 @@ sealed class VolumeGroupHost(
 
     public RequestHandlers Reading => field ??= LunReader.HandlersOf(() => LunReader.ViewAsync(domain), () => Task.FromResult(domain), () => domain.Lun)
         .On((DeviceViewRequest asked) => ViewAsync(null, asked))
+        .On(async (CheckVolumeRequest asked) => await LunReader.CheckAsync(await LunReader.ViewAsync(domain, asked.Volume), asked.Volume))
         .On((GetVolumeRequest asked) => GetVolumeAsync(asked.Volume));
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(Describe)];
@@ -119,12 +117,10 @@ sealed class VolumeGroupHost(
     public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();
 
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
-        (readOnly ? DiskClaims.WithoutFencing : Claims).RunAsync(async () =>
-            await Chains.ActivateAsync(await Resolve(reference), readOnly, exclusive));
+        (readOnly ? DiskClaims.WithoutFencing : Claims).RunAsync(() => Chains.ActivateAsync(reference, readOnly, exclusive));
 
     public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
     {
-        reference = await Resolve(reference);
         var view = await LunReader.ViewAsync(domain, reference);
         var volume = view.Find(reference);
         if (activator.Find(volume.Uuid) is null && volume.Tags.Slot is { } slot)

@@ -38,7 +38,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public async Task<DiskLayer> OpenAsync(Guid volume, DataRoute route = DataRoute.Default)
     {
-        var found = (await LunReader.ViewAsync(domain)).Find($"{volume}");
+        var found = (await LunReader.ViewAsync(domain, $"{volume}")).Find($"{volume}");
         var isOnMap = route == DataRoute.Default && activator.Find(found.Parent) is { Export.OutlivesNode: true };
         await activator.ActivateAsync($"{volume}", readOnly: false, route: isOnMap ? DataRoute.Managed : route);
         return chains.Layer(found);

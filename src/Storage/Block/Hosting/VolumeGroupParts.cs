@@ -82,7 +82,6 @@ static class VolumeGroupParts
         {
             Paths = paths, Power = power, Claims = new(fences.TryAsync) { CanFence = power.Covers },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
-            Resolve = new AliasLookup(domain, node.Leader, new(AliasLookup.Limit, node.Peers.Members, options.InsecureListen)).ResolveAsync,
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {

@@ -36,7 +36,10 @@ sealed class LunReader(ILun lun) : IStoragePool
         .On(Task<DeviceViewReply> (DeviceViewRequest _) => throw Refusal.Unsupported("only a node reports its view of the LUNs."))
         .On(async (GarbageRequest _) => await FindGarbageAsync(await pool()));
 
-    static Task<CheckReport> CheckAsync(DomainView view, string reference) => DiskCheck.RunAsync(view.Find(reference), view.Volumes, async layer =>
+    public static Task<CheckReport> CheckAsync(DomainView view, string reference) =>
+        DiskCheck.RunAsync(view.Find(reference), view.Volumes, layer => FaultAsync(view, layer));
+
+    static async Task<string?> FaultAsync(DomainView view, VolumeInfo layer)
     {
         var devices = view.Domain.Devices;
         devices.Require(view.Group, layer.Name);
@@ -49,7 +52,7 @@ sealed class LunReader(ILun lun) : IStoragePool
             await segment.Device.ReadAsync(segment.DeviceOffsetBytes, new byte[segment.Device.SectorSize]);
         }
         return null;
-    });
+    }
 
     public Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request.OnlyReads
         ? handlers.AnswerAsync(request, progress, stop)
@@ -113,7 +116,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         await DomainView.AroundAsync(domain, Checked(domain, await domain.ReadMetadataAsync()), volumes);
 
     static Task<DomainView> ViewAsync(PoolDomain domain, VolumeGroupRead read, string? only) =>
-        DomainView.ReadAsync(domain, Checked(domain, read), only);
+        only is null ? DomainView.UpdateAsync(domain, Checked(domain, read)) : DomainView.ReadAsync(domain, Checked(domain, read), only);
 
     static VolumeGroup Checked(PoolDomain domain, VolumeGroupRead read)
     {

@@ -242,8 +242,7 @@ sealed class VolumeExtension(
                 "The next SPM will complete the extension. It is safe to retry.");
         }
         // R13: the slot write is fenced, too. It preserves concurrent changes to the slot, such as a rename.
-        await term.Volumes.ChangeSlotAsync(
-            number, volume.Uuid, new FencedArea(term.Domain.Slots, term.Fence), now => now with { CapacityBytes = Math.Max(now.CapacityBytes, after) });
+        await term.Volumes.ChangeSlotAsync(number, volume.Uuid, now => now with { CapacityBytes = Math.Max(now.CapacityBytes, after) });
         EndLater(operation, OperationOutcome.Done);
         return term.Fence.MayWrite()
             ? reply

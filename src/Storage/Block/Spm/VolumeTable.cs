@@ -8,27 +8,34 @@ sealed class VolumeTable
 {
     readonly PoolDomain domain;
     readonly PoolWorker worker;
+    readonly PoolFence fence;
     readonly ConcurrentDictionary<int, SlotReading> slots;
     readonly HashSet<int> reserved = [];
     readonly Lock guard = new();
     readonly SemaphoreSlim changing = new(1);
     volatile CachedView? cached;
+    SlotChanges changes;
     int slotReads;
 
-    VolumeTable(PoolDomain domain, PoolWorker worker, IEnumerable<KeyValuePair<int, SlotReading>> slots)
+    VolumeTable(PoolDomain domain, PoolWorker worker, PoolFence fence, IEnumerable<KeyValuePair<int, SlotReading>> slots)
     {
-        (this.domain, this.worker) = (domain, worker);
+        (this.domain, this.worker, this.fence) = (domain, worker, fence);
+        changes = new SlotChanges(domain.Superblock.Pool, fence.Epoch, Count: 0, Recent: []);
         this.slots = new ConcurrentDictionary<int, SlotReading>(slots);
     }
 
     public VolumeGroup Group => worker.Current;
 
-    public static async Task<VolumeTable> LoadAsync(PoolDomain domain, PoolWorker worker)
+    public static async Task<VolumeTable> LoadAsync(PoolDomain domain, PoolWorker worker, PoolFence fence)
     {
         var facts = worker.Current.LogicalVolumes.Select(DomainView.Facts);
         var slots = await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(VolumeCatalogue.TakenSlots(facts));
-        return new VolumeTable(domain, worker, slots);
+        return new VolumeTable(domain, worker, fence, slots);
     }
+
+    /// <summary>R54: tells the hosts that this term announces its changes, so that they can keep the slots that they read.</summary>
+    public async Task AnnounceTermAsync() =>
+        await (fence.Issue(() => domain.Spm.WriteAsync(SpmLayout.SlotChangesOffsetBytes, ChangesSector())) ?? ValueTask.CompletedTask);
 
     public DomainView View()
     {
@@ -122,8 +129,7 @@ sealed class VolumeTable
     }
 
     /// <summary>Rereads, changes and writes a slot, so that changes made since the volume was looked up are preserved.</summary>
-    /// <param name="area">The slot area, with fenced writes.</param>
-    public async Task ChangeSlotAsync(int slot, Guid volume, ILeaseArea area, Func<VolumeSlot, VolumeSlot> change)
+    public async Task ChangeSlotAsync(int slot, Guid volume, Func<VolumeSlot, VolumeSlot> change)
     {
         await changing.WaitAsync();
         try
@@ -131,13 +137,37 @@ sealed class VolumeTable
             await ReadSlotAsync(slot);
             var now = slots[slot].Slot ?? throw Refusal.Conflict(
                 $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --lun' shows why.");
-            await new SlotStore(area, domain.Uuid).WriteAsync(slot, volume, change(now));
+            await WriteSlotAsync(slot, volume, change(now));
             await ReadSlotAsync(slot);
         }
         finally
         {
             changing.Release();
         }
+    }
+
+    /// <summary>R54: announces the change, and then makes it. Changes never overlap, so only the last one can be incomplete.</summary>
+    async Task WriteSlotAsync(int slot, Guid volume, VolumeSlot text)
+    {
+        try
+        {
+            changes = changes.With(slot);
+            await new FencedArea(domain.Spm, fence).WriteAsync(SpmLayout.SlotChangesOffsetBytes, ChangesSector());
+            await new SlotStore(new FencedArea(domain.Slots, fence), domain.Uuid).WriteAsync(slot, volume, text);
+        }
+        catch (IOException failed)
+        {
+            // R6: the failed write may still land, after later changes and unnoticed by the hosts.
+            fence.Close($"slot {slot} could not be changed: {failed.Message}");
+            throw;
+        }
+    }
+
+    byte[] ChangesSector()
+    {
+        var sector = new byte[domain.SectorSize];
+        changes.Format(sector);
+        return sector;
     }
 
     async Task ReadSlotAsync(int slot)

@@ -111,7 +111,7 @@ sealed class VolumeGroupWork(
     public override async Task<VolumeInfo> WriteSlotAsync(VolumeInfo volume, Func<VolumeSlot, VolumeSlot> change)
     {
         Fenced(volume.Name);
-        await term.Volumes.ChangeSlotAsync(volume.Tags.Slot!.Value, volume.Uuid, new FencedArea(term.Domain.Slots, term.Fence), change);
+        await term.Volumes.ChangeSlotAsync(volume.Tags.Slot!.Value, volume.Uuid, change);
         return Find(volume.Name);
     }
 

@@ -128,15 +128,19 @@ sealed class SpmTerm : ITerm
             }
             domain.Seen.ObserveAsSpm(store.Current);
             var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.Sees) { ConfirmInterval = domain.Timing.IoTimeout / 2 };
-            var volumes = await VolumeTable.LoadAsync(domain, worker);
+            var volumes = await VolumeTable.LoadAsync(domain, worker, fence);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
             if (plan.IsInterim)
             {
                 var deposed = plan.Tags.Open!.Host;
                 (fence.Deposed, fence.InterimLeft) = (deposed, () => terms!.UntilDead(deposed, clock.GetElapsedTime(0)));
             }
+            else
+            {
+                // R54: an interim SPM announces nothing, because its predecessor may still be writing slots.
+                await volumes.AnnounceTermAsync();
+            }
             await (plan.IsOpen ? terms!.OpenAsync(fence, plan.WasFalselySuspected, clock.GetUtcNow()) : Task.CompletedTask);
-            domain.SpmView = () => fence.Deposed is null && fence.MayWrite() ? volumes.View() : null;
             return new TermStart.Begun(new SpmTerm(domain, fence, worker, volumes, journal!)
             {
                 Notes = notes, Review = terms is null ? null : ended => plan.OutdatedAsync(terms, worker, clock, ended),
