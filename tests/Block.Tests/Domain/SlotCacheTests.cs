@@ -4,6 +4,7 @@ using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
 
@@ -170,7 +171,7 @@ public sealed class SlotCacheTests
     }
 
     [Fact]
-    public async Task What_another_program_wrote_is_found_by_a_request_for_that_disk_and_by_a_complete_read()
+    public async Task What_another_program_wrote_is_found_by_a_request_for_that_disk()
     {
         var (_, host, disk) = await WarmAsync();
         await WriteUnannouncedAsync(host, disk, "foreign");
@@ -178,11 +179,27 @@ public sealed class SlotCacheTests
         Assert.Equal(RefusalCode.NotFound, (await Assert.ThrowsAsync<Refusal>(FindByFormerNameAsync)).Code);
         Assert.Equal("foreign", await NamesAsync(host));
 
-        await WriteUnannouncedAsync(host, disk, "again");
-        await DomainView.UpdateAsync(host, host.Latest, rereadAll: true);
-        Assert.Equal("again", await NamesAsync(host));
-
         async Task FindByFormerNameAsync() => (await LunReader.ViewAsync(host, "db")).Find("db");
+    }
+
+    [Fact]
+    public async Task The_archive_reads_only_new_slots_after_a_commit_and_all_of_them_once_a_minute()
+    {
+        var (term, host, disk) = await WarmAsync();
+        var (clock, directory) = (new ManualClock(), Directory.CreateTempSubdirectory());
+        var watch = new MetadataWatch(host, directory.FullName, clock, new ListLogger());
+        await watch.PollAsync();
+        await WriteUnannouncedAsync(host, disk, "foreign");
+        await CreateAsync(term, "other");
+
+        clock.Pass(TimeSpan.FromSeconds(3));
+        var afterCommit = await CountSlotsAsync(host, watch.PollAsync);
+        clock.Pass(TimeSpan.FromSeconds(57));
+        var afterMinute = await CountSlotsAsync(host, watch.PollAsync);
+        directory.Delete(recursive: true);
+
+        Assert.Equal((1, 2), (afterCommit, afterMinute));
+        Assert.Equal("foreign other", await NamesAsync(host));
     }
 
     /// <returns>An SPM, and another host that has read the slot of the disk "db".</returns>

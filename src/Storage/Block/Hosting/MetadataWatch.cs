@@ -8,17 +8,16 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// How often the slots are reread without a new commit. They can change without one, for example when a disk is renamed.
-    /// </summary>
+    /// <summary>How often all slots are reread. That finds damage, and changes without a commit, such as a new name.</summary>
     static readonly TimeSpan SlotInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>An archive reads every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
+    /// <summary>An archive contains every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
     static readonly TimeSpan IntervalPerVolume = TimeSpan.FromMilliseconds(30);
 
     volatile WarningReply[] labelWarnings = [], archiveWarnings = [];
     MetadataArchive? last;
-    long? archivedAt;
+    long archivedAt;
+    long? rereadAt;
 
     /// <summary>Shares this loop's reads of the labels.</summary>
     public DeviceWatch? Devices { get; init; }
@@ -48,13 +47,14 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         {
             labelWarnings = LogNew(labelWarnings, await CheckLabelsAsync());
             await (Devices?.CheckSizesAsync() ?? Task.CompletedTask);
-            var age = archivedAt is { } then ? clock.GetElapsedTime(then) : SlotInterval;
-            if (age >= IntervalPerVolume * (last?.Slots.Count ?? 0)
+            var rereadAll = rereadAt is not { } then || clock.GetElapsedTime(then) >= SlotInterval;
+            if ((rereadAll || clock.GetElapsedTime(archivedAt) >= IntervalPerVolume * (last?.Slots.Count ?? 0))
                 && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
-                && (group.Version != last?.Group.Version || age >= SlotInterval))
+                && (rereadAll || group.Version != last?.Group.Version))
             {
-                archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.UpdateAsync(domain, group, rereadAll: true)));
+                archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.UpdateAsync(domain, group, rereadAll)));
                 archivedAt = clock.GetTimestamp();
+                rereadAt = rereadAll ? archivedAt : rereadAt;
             }
         }
         catch (Exception failed) when (failed is IOException or ObjectDisposedException)
