@@ -147,6 +147,22 @@ public sealed class GuestRuleTests : IDisposable
         AssertFirmware(A, "new", "new");
     }
 
+    [Theory]
+    [InlineData("<os firmware='efi'/>")]
+    [InlineData("<os><nvram template='/usr/share/plain.fd'/></os>")]
+    public void H12_a_guest_that_is_renamed_after_it_was_unregistered_keeps_its_UEFI_variables(string os)
+    {
+        site.Step(A, DefinitionAction.Register, Xml("first", Disks[0], os));
+        site.Step(B, DefinitionAction.Unregister);
+        var renamed = DomainXml.Parse($"{DefinedOn(B)!.Root}".Replace("<name>vm<", "<name>shop<"));
+        B.Libvirt.Undefine("vm");
+        B.Libvirt.Define(renamed);
+
+        site.Step(B, new(DefinitionAction.Register, "shop"));
+
+        Assert.Equal("old", StoredNvram());
+    }
+
     [Fact]
     public void H12_nothing_is_replaced_if_no_copy_can_be_kept()
     {

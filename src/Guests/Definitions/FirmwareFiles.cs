@@ -61,6 +61,21 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
         return warnings;
     }
 
+    /// <returns>A copy that names its NVRAM file; null if the definition does so already, or has none.</returns>
+    public static DomainXml? WithNvramPath(DomainXml domain)
+    {
+        if (Of(domain, "").Nvram is not { } path || GivenPath(domain.Root.Element("os")!.Element("nvram")) is not null)
+        {
+            return null;
+        }
+        return PortableXml.Edit(domain, copy =>
+        {
+            var os = copy.Root.Element("os")!;
+            os.SetElementValue("nvram", path);
+            os.Element("nvram")!.SetAttributeValue("type", null);
+        });
+    }
+
     /// <param name="flushes">The state is about to be saved. After a power failure, the files must not be older than the pool's.</param>
     public FirmwareState Read(bool flushes = false) =>
         new(Paths().Select(file => KeyValuePair.Create(file.Name, ReadFile(file.Path, flushes))));

@@ -79,6 +79,7 @@ sealed class Registration(
             {
                 await runs.UnregisterAsync(guest, defined, notes);
             }
+            await TryPinNvramAsync(defined, notes);
             await folder.Libvirt.MarkAsync(guest.Uuid, isLive: false, null);
         }
         await store.DeleteAsync(guest);
@@ -125,6 +126,23 @@ sealed class Registration(
         {
             notes.Warnings.Add($"libvirt on this host did not get the definition, which is domain.xml in {notes.Kept[0]}: "
                 + failed.Message);
+        }
+    }
+
+    /// <summary>H12: libvirt derives a missing path from the name, so a guest that is renamed next would get blank variables.</summary>
+    async Task TryPinNvramAsync(DomainXml defined, GuestNotes notes)
+    {
+        if (FirmwareFiles.WithNvramPath(defined) is not { } pinned)
+        {
+            return;
+        }
+        try
+        {
+            await folder.Libvirt.DefineAsync(pinned);
+        }
+        catch (Refusal failed) when (failed.Code == RefusalCode.Conflict)
+        {
+            notes.Warnings.Add($"before you rename the guest, put {FirmwareFiles.Of(pinned, "").Nvram} into its <nvram>: {failed.Message}");
         }
     }
 

@@ -26,6 +26,8 @@ sealed record TargetHost(bool HasKvm, string[] Machines, string[] Displays, stri
     /// <summary>QEMU silently uses UTC for a time zone that the host lacks.</summary>
     public Func<string, bool> HasZone { get; init; } = zone => File.Exists($"/usr/share/zoneinfo/{zone}");
 
+    public Func<string, bool> HasFile { get; init; } = File.Exists;
+
     public static async Task<TargetHost> ReadAsync()
     {
         var capabilities = XElement.Parse(await Virsh.CallAsync("capabilities"));

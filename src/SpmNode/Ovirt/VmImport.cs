@@ -39,10 +39,10 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         }
         portable = review.Problems is [] ? new GuestXml(review, host).Build() : null;
         // libvirt derives the path from the name, so the VM would get the variables of a guest that has or had that name.
-        if (portable is not null && FirmwareFiles.Of(DomainXml.Parse($"{portable}"), "").Nvram is { } nvram && File.Exists(nvram))
+        if (portable is not null && FirmwareFiles.Of(DomainXml.Parse($"{portable}"), "").Nvram is { } nvram && host.HasFile(nvram))
         {
             review.Problems.Add($"{nvram} has the UEFI variables of another guest. Move that file; if its guest still exists, put the "
-                + "new path into its <nvram> with 'virsh edit'");
+                + "new path into its <nvram> with 'virsh edit', and register it again if it is registered");
         }
         if (registered is not null || defined.Contains(uuid, StringComparison.Ordinal))
         {

@@ -163,5 +163,25 @@ public sealed class OvirtSiteTests : IAsyncLifetime
         Assert.Equal(reason is null ? 0 : 1, review.Notes.Count(note => note.Contains(reason ?? "--all")));
     }
 
+    [Theory]
+    [InlineData("web", true)]
+    [InlineData("db", false)]
+    public async Task A_UEFI_VM_is_refused_if_another_guest_has_left_variables_under_its_name(string owner, bool isRefused)
+    {
+        var file = $"/var/lib/libvirt/qemu/nvram/{owner}_VARS.fd";
+        var host = new TargetHost(true, ["pc", "q35"], ["vga", "vnc"], ["ovirtmgmt"], []) { HasFile = path => path == file };
+        share.AddStore(8, OvfSample.Store(web with { Settings = "<BiosType>2</BiosType>" }));
+        async Task<List<string>> ProblemsAsync(string defined)
+        {
+            var site = await ReadAsync();
+            new VmImport(site.Vms[0], site.Names, host, new Dictionary<Guid, Api.Client.NodeClient>()).Plan(defined, []);
+            return site.Vms[0].Problems;
+        }
+
+        Assert.Equal(isRefused, (await ProblemsAsync("")).Exists(problem => problem.StartsWith(file, StringComparison.Ordinal)));
+        // Once the VM is imported, the file is its own.
+        Assert.Empty(await ProblemsAsync($"{web.Id}"));
+    }
+
     async Task<OvirtSite> ReadAsync() => new([await new DirectoryPlace(share.Path).ReadOvirtAsync()], allowsNewTpm: false);
 }
