@@ -164,6 +164,26 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
+    public void H12_a_guest_whose_name_is_the_id_of_a_running_domain_is_not_taken_for_that_domain()
+    {
+        const string Name = ScriptedLibvirt.RunningId;
+        var uuid = $"{Guid.AllBitsSet}";
+        var xml = Xml("digits", Disks[1]).Replace("<name>vm<", $"<name>{Name}<").Replace(Uuid, uuid);
+        var nvram = $"{B.Folder.Root}/var/lib/libvirt/qemu/nvram/{Name}_VARS.fd";
+        B.Libvirt.Define(site.Render(B, DomainXml.Parse(xml)));
+        ScriptedLibvirt.Write(nvram, "own");
+        site.Step(B, new(DefinitionAction.Register, uuid));
+        File.Delete(nvram);
+        site.Start(B);
+
+        var warnings = site.Step(B, new(DefinitionAction.Unregister, Name)).Guest!.Warnings;
+
+        Assert.Empty(warnings!);
+        Assert.Equal("own", File.ReadAllText(nvram));
+        Assert.Null(PortableXml.RevisionOf(B.Libvirt.Defined.Single(domain => domain.Name == Name)));
+    }
+
+    [Fact]
     public void H12_nothing_is_replaced_if_no_copy_can_be_kept()
     {
         SetFirmware(B, "other");

@@ -9,6 +9,9 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     /// <summary>A definition with this text is rejected.</summary>
     public const string Typo = "<memory unit=\"Gigs\">1</memory>";
 
+    /// <summary>libvirt's id of the running domain.</summary>
+    public const string RunningId = "28";
+
     readonly Dictionary<string, DomainXml> defined = [];
 
     public bool IsReachable { get; set; }
@@ -76,6 +79,14 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         File.WriteAllText(file, text);
     }
 
-    DomainXml Find(string guest) => Defined.FirstOrDefault(domain => domain.Name == guest || $"{domain.Uuid}" == guest)
-        ?? throw Refusal.Conflict($"virsh refused: failed to get domain '{guest}'");
+    DomainXml Find(string guest)
+    {
+        // virsh tries an id before a name.
+        if (Running is not null && guest == RunningId)
+        {
+            return Running;
+        }
+        return Defined.FirstOrDefault(domain => domain.Name == guest || $"{domain.Uuid}" == guest)
+            ?? throw Refusal.Conflict($"virsh refused: failed to get domain '{guest}'");
+    }
 }
