@@ -106,7 +106,11 @@ public enum DefinitionAction
 /// <param name="Direct">The node must not pass the request to another domain.</param>
 public sealed record DefinitionStep(
     DefinitionAction Action, string Guest, string? Xml = null, byte[]? Data = null, IReadOnlyList<string>? Names = null,
-    bool Direct = false);
+    bool Direct = false)
+{
+    /// <summary>Unregisters a guest even if its rollback is incomplete.</summary>
+    public bool Force { get; init; }
+}
 
 public sealed record DefinitionStepReply(
     DefinitionReply? Guest = null, byte[]? Data = null, IReadOnlyList<string>? Names = null, IReadOnlyList<DiskSourceReply>? Disks = null,

@@ -252,10 +252,30 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
-    public void Unregistering_a_guest_during_its_rollback_warns_of_its_disks()
+    public void A_guest_is_not_unregistered_until_its_rollback_is_complete()
+    {
+        var backup = site.Step(A, DefinitionAction.Export).Data;
+        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
+        Assert.Contains("vm --in-place", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Unregister)).Message);
+        Assert.Throws<Refusal>(() => site.Boot(A, DefinedOn(A)!));
+
+        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
+        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
+
+        Assert.Empty(site.Step(A, DefinitionAction.Unregister).Guest!.Warnings!);
+    }
+
+    [Fact]
+    public void Without_its_backup_a_rollback_is_given_up_by_force_and_the_guest_keeps_its_firmware_state()
     {
         site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data));
-        Assert.Contains("was not completed", site.Step(A, DefinitionAction.Unregister).Guest!.Warnings![0]);
+
+        var removed = site.Step(B, new(DefinitionAction.Unregister, Uuid) { Force = true }).Guest!;
+
+        Assert.Contains("is not complete", Assert.Single(removed.Warnings!));
+        site.Step(B, DefinitionAction.Register);
+        site.Start(B);
+        AssertFirmware(B, "old", "old");
     }
 
     [Fact]

@@ -21,7 +21,8 @@ sealed partial class NodeClient
     public Task<DefinitionReply> RegisterGuestAsync(string guest, string? xml = null) =>
         SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml));
 
-    public Task<DefinitionReply> UnregisterGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest));
+    public Task<DefinitionReply> UnregisterGuestAsync(string guest, bool force) =>
+        SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest) + (force ? "?force=true" : ""));
 
     public Task<DefinitionReply> StartGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/start");
 

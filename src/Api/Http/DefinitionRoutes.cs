@@ -28,8 +28,8 @@ static class DefinitionRoutes
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
                 ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml))));
-        app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, HttpRequest http) =>
-            ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest))));
+        app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
+            ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest) { Force = force == true })));
         app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>
             ApiServer.Audited(node, http, Definitions().StartAsync(guest)));
         // An archive needs a larger BodyLimit than the other requests.

@@ -200,7 +200,7 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Export:
                 return await export.ExportAsync(guest);
             case DefinitionAction.Unregister:
-                var removed = await registration.UnregisterAsync(guest);
+                var removed = await registration.UnregisterAsync(guest, step.Force);
                 await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing
                     | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 return new(removed);

@@ -56,15 +56,22 @@ sealed class Registration(
     }
 
     /// <summary>Turns the guest into an ordinary domain of this host's libvirt, and keeps its record in case that fails.</summary>
-    public async Task<DefinitionReply> UnregisterAsync(RegisteredGuest guest)
+    /// <param name="force">Gives up an incomplete rollback.</param>
+    public async Task<DefinitionReply> UnregisterAsync(RegisteredGuest guest, bool force)
     {
         var notes = new GuestNotes();
         if (guest.Record is { } record)
         {
             if (record.IsRollingBack)
             {
-                notes.Warnings.Add($"the restore in place of guest '{guest.Name}' was not completed, so some of its disks may have the "
-                    + "backup's content and others not. Before you start it, register it again and repeat that restore");
+                var mixture = $"the restore in place of guest '{guest.Name}' is not complete, so some of its disks may have the backup's "
+                    + "content and others not";
+                if (!force)
+                {
+                    throw Refusal.Conflict($"{mixture}. Run 'spm guest restore DIRECTORY {guest.Word} --in-place' with any of its "
+                        + "backups. If none is left, add --force to keep the disks as they are.");
+                }
+                notes.Warnings.Add($"{mixture}. 'spm disk list' shows the previous content of a replaced disk as NAME@replaced-ID");
             }
             guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false } };
             await runDisks.RefuseOtherWriterAsync(record);

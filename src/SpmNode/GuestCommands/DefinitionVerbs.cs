@@ -26,9 +26,16 @@ static class DefinitionVerbs
         return command;
     }
 
-    public static Command Unregister() => Verb(
-        "unregister", "Remove a guest's definition from the pool. It keeps its disks, and becomes an ordinary libvirt domain of the host.",
-        (node, guest, _) => node.UnregisterGuestAsync(guest), _ => "is unregistered");
+    public static Command Unregister()
+    {
+        var force = new Option<bool>("--force") { Description = "give up an interrupted restore in place, and keep the disks as they are" };
+        var command = Verb(
+            "unregister",
+            "Remove a guest's definition from the pool. It keeps its disks, and becomes an ordinary libvirt domain of the host.",
+            (node, guest, parsed) => node.UnregisterGuestAsync(guest, parsed.GetValue(force)), _ => "is unregistered");
+        command.Options.Insert(0, force);
+        return command;
+    }
 
     public static Command Start() => Verb(
         "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
