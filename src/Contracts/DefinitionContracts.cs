@@ -97,6 +97,9 @@ public enum DefinitionAction
 
     /// <summary>Removes an unplugged disk from the guest's run. It fails for the last one.</summary>
     ReleaseDisk,
+
+    /// <summary>Returns this host's name if the given top volumes are as the guest's last run here has left them.</summary>
+    RanLast,
 }
 
 /// <summary>A request about a registered guest from the hook, a command or another domain's node on the same host.</summary>

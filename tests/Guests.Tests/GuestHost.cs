@@ -52,6 +52,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
         && node.Leader.Route() is not LeaderRoute.None;
 
+    public string SavedFolder => $"{directory}/saved";
+
     public string SocketOf(string volume) => Path.Combine(directory, $"{volume}.sock");
 
     public INbdExport? ExportAt(string socket) => exports.GetValueOrDefault(socket);
@@ -215,9 +217,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, machine, node.Log));
         var disks = new ManagedDisks(Attachments);
         var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
+        var saved = new SavedGuests(live, SavedFolder);
         var libvirt = new LibvirtGuests(
-            Attachments, disks, poolDisks, new SavedGuests(live, $"{directory}/saved"),
-            new GuestDefinitions(Attachments, poolDisks, new OtherDomains(() => []), Folder));
+            Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, new OtherDomains(() => []), Folder));
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(Attachments, libvirt, () => false));

@@ -195,6 +195,28 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
+    public void H13_only_the_host_whose_run_left_the_disks_as_they_are_claims_the_last_run()
+    {
+        var question = new DefinitionStep(DefinitionAction.RanLast, Uuid, Names: [Disks[0]]);
+        GuestHost[] Claimants() => Array.FindAll(site.World.Hosts, host => site.Step(host, question).Names is [_]);
+
+        foreach (var host in new[] { A, B, A })
+        {
+            site.Start(host);
+            // The node marks a run through virsh once its QEMU answers.
+            var record = $"{host.SavedFolder}/{Uuid}.json";
+            File.WriteAllText(record, File.ReadAllText(record).Replace("\"IsMarked\":false", "\"IsMarked\":true"));
+            site.Stop(host);
+            Assert.Equal([host], Claimants());
+        }
+
+        site.Step(B, DefinitionAction.Define);
+        site.Prepare(B, DefinedOn(B)!);
+        site.Release(B);
+        Assert.Empty(Claimants());
+    }
+
+    [Fact]
     public void H15_a_saved_guest_uses_the_disks_that_it_was_saved_with()
     {
         var saved = site.Render(B, DomainXml.Parse(Xml("saved", Disks[1])));

@@ -20,6 +20,11 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
 
     public IReadOnlyList<ArchivedDisk> Disks { get; init; } = [];
 
+    /// <summary>H13: set unless the firmware state belongs to the disks. The text continues "the backup".</summary>
+    public string? FirmwareFault { get; init; }
+
+    public string? FirmwareWarning => FirmwareFault is null ? null : $"the backup of guest '{Definition.Name}' {FirmwareFault}";
+
     /// <exception cref="Refusal">The archive is damaged.</exception>
     public static GuestArchive Read(Stream tar, string name)
     {
@@ -32,9 +37,12 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
             {
                 throw new InvalidDataException("it has no definition, or no manifest of this version.");
             }
-            return manifest.Sha256?.ToHashSet().SetEquals(ChecksumsOf(files, disks)) == true
-                ? new(DomainXml.Parse(Encoding.UTF8.GetString(xml)), new FirmwareState(files)) { Disks = disks }
-                : throw new InvalidDataException("checksum mismatch.");
+            if (manifest.Sha256?.ToHashSet().SetEquals(ChecksumsOf(files, disks)) != true)
+            {
+                throw new InvalidDataException("checksum mismatch.");
+            }
+            var definition = DomainXml.Parse(Encoding.UTF8.GetString(xml));
+            return new(definition, new FirmwareState(files)) { Disks = disks, FirmwareFault = manifest.FirmwareFault };
         }
         catch (Exception wrong) when (wrong is InvalidDataException or EndOfStreamException or JsonException or FormatException
             or OverflowException or ArgumentException or NotSupportedException or InvalidOperationException or Refusal)
@@ -48,7 +56,8 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
     public byte[] Format()
     {
         var files = new Dictionary<string, byte[]>(Firmware.Files) { [Xml] = Encoding.UTF8.GetBytes($"{Definition.Root}\n") };
-        files[Index] = JsonSerializer.SerializeToUtf8Bytes(new Manifest(Version, Disks, ChecksumsOf(files, Disks)), WireJson.Options);
+        var manifest = new Manifest(Version, Disks, ChecksumsOf(files, Disks), FirmwareFault);
+        files[Index] = JsonSerializer.SerializeToUtf8Bytes(manifest, WireJson.Options);
         using var tar = new MemoryStream();
         using (var writer = new TarWriter(tar))
         {
@@ -82,5 +91,5 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
         return files;
     }
 
-    sealed record Manifest(int Version, IReadOnlyList<ArchivedDisk>? Disks, Dictionary<string, string>? Sha256);
+    sealed record Manifest(int Version, IReadOnlyList<ArchivedDisk>? Disks, Dictionary<string, string>? Sha256, string? FirmwareFault);
 }

@@ -22,9 +22,11 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly RunDisks runDisks;
     readonly GuestInventory inventory;
     readonly GuestExport export;
+    readonly SavedGuests saved;
 
-    public GuestDefinitions(AttachmentService disks, DomainDisks poolDisks, OtherDomains others, GuestFolder folder)
+    public GuestDefinitions(AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder)
     {
+        this.saved = saved;
         (host, this.folder, store, sources) = (disks.Host, folder, new(disks), new(disks, poolDisks, others));
         (locator, runDisks) = (new(store, others), new(disks, sources));
         var kept = new KeptGuests(folder, host.Log);
@@ -135,6 +137,8 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.ProbeDisk when step.Names is [var disk]:
                 await runDisks.ProbeAsync(disk);
                 return new();
+            case DefinitionAction.RanLast when step.Names is [_, ..] tops && Guid.TryParse(step.Guest, out var stopped):
+                return new(Names: await saved.RanLastAsync(stopped, tops) ? [host.Membership.Identity.Name] : []);
             case DefinitionAction.CheckVacancy:
                 await restoration.RequireVacancyAsync(XmlOf(step));
                 return new();

@@ -81,6 +81,18 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
     }
 
+    /// <summary>H13: whether these top volumes are as the guest's last run on this host has left them.</summary>
+    public async Task<bool> RanLastAsync(Guid domain, IEnumerable<string> tops)
+    {
+        // A start that failed has also opened the disks, but was never marked.
+        if (Read(domain) is not { HasEnded: true, IsMarked: true } run)
+        {
+            return false;
+        }
+        var all = await host.Volumes.ReadAsync();
+        return await FindChangedAsync(run, tops.Select(top => VolumeLookup.Find(top, all)), all) is null;
+    }
+
     async Task<string?> FindChangeAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
@@ -93,11 +105,17 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
+        return await FindChangedAsync(run, tops, all) is { } top
+            ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
+    }
+
+    async Task<VolumeInfo?> FindChangedAsync(Run run, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
         foreach (var top in tops)
         {
             if (run.Disks.GetValueOrDefault(DiskMap.Of(all).AddressOf(top)) != await ContentOfAsync(top, all))
             {
-                return $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save";
+                return top;
             }
         }
         return null;

@@ -93,9 +93,10 @@ static class NodeComposition
         var folder = SocketPlace.IsPackaged(options.State)
             ? new GuestFolder($"{NodeOptions.DefaultState}/guests", "", MayUseLibvirt: true)
             : new GuestFolder($"{state}/guests", $"{state}/firmware", MayUseLibvirt: Environment.IsPrivilegedProcess);
+        var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var libvirt = new LibvirtGuests(
-            attachments, disks, poolDisks, new SavedGuests(live, Path.Combine(state, "saved")),
-            new GuestDefinitions(attachments, poolDisks, new OtherDomains(options.OtherNodes), folder));
+            attachments, disks, poolDisks, saved,
+            new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes), folder));
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,

@@ -80,8 +80,15 @@ static class BackupDirectoryVerbs
         {
             namesakes[one.Guest] > 1 && one.Uuid is not null ? $"{one.Guest} ({one.Uuid})" : one.Guest,
             one.Checkpoint, one.Taken is null ? "–" : $"{one.Taken:yyyy-MM-dd HH:mm} UTC", string.Join(", ", one.Disks),
-            one.Problem ?? (one.Missing is [] ? "complete" : $"lacks {string.Join(", ", one.Missing)}"),
+            one.Problem ?? StateOf(one),
         }));
+    }
+
+    static string StateOf(ArchiveListEntry entry)
+    {
+        var lack = entry.Missing is [] ? null : $"lacks {string.Join(", ", entry.Missing)}";
+        var faults = new[] { lack, entry.FirmwareFault }.OfType<string>();
+        return PlainText.Line(string.Join("; ", faults.DefaultIfEmpty("complete")));
     }
 
     static void Print(List<BackupListEntry> entries, string good, bool asJson)

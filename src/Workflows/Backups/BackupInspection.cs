@@ -15,6 +15,9 @@ sealed record ArchiveListEntry(
 {
     /// <summary>The targets of the writable disks that have no backup.</summary>
     public IReadOnlyList<string> Missing { get; init; } = [];
+
+    /// <inheritdoc cref="GuestArchive.FirmwareFault"/>
+    public string? FirmwareFault { get; init; }
 }
 
 /// <summary>Lists, verifies and prunes a backup directory. This needs no node.</summary>
@@ -41,8 +44,8 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         return new(stored.Name, stored.Uuid, stored.Checkpoint, stored.TakenIn(catalog), targets, file, problem,
         [
             .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"),
-            .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
-        ]) { Missing = unsaved };
+            .. new[] { archive.FirmwareWarning }.OfType<string>(), .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
+        ]) { Missing = unsaved, FirmwareFault = archive.FirmwareFault };
     }
 
     /// <summary>The backups by disk, the oldest first.</summary>

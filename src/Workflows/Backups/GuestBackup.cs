@@ -21,18 +21,11 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         {
             NoteFailure(unlisted);
         }
-        var guests = shared.SelectMany(disk => disk.Guests, (disk, guest) => (Guest: guest, Disk: disk)).DistinctBy(one => one.Guest.Uuid);
-        foreach (var (guest, disk) in guests)
+        foreach (var guest in shared.SelectMany(disk => disk.Guests).DistinctBy(guest => guest.Uuid))
         {
             try
             {
-                await using var node = context.Connect(disk.Url);
-                await node.OnAsync(request.On);
-                if (await node.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}")) is { Data: { } data } reply)
-                {
-                    var archive = GuestArchive.Read(data);
-                    captured.Add((archive, [.. reply.Warnings ?? [], .. await DoubtsAsync(node, guest, disk, archive)]));
-                }
+                await CaptureAsync(guest, shared.FindAll(disk => disk.Guests.Any(one => one.Uuid == guest.Uuid)));
             }
             catch (Refusal failed)
             {
@@ -68,17 +61,21 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         context.Warn(problem);
     }
 
-    /// <summary>Nothing records where a guest that is not registered ran last, and each of its hosts has its own firmware files.</summary>
-    async Task<List<string>> DoubtsAsync(NodeClient node, GuestUserReply guest, BackupDisk disk, GuestArchive archive)
+    async Task CaptureAsync(GuestUserReply guest, List<BackupDisk> own)
     {
-        if (guest.IsRegistered || disk.IsWrittenHere || !FirmwareFiles.Of(archive.Definition, "").Parts.Any())
+        await using var node = context.Connect(own[0].Url);
+        await node.OnAsync(request.On);
+        if (await node.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}")) is not { Data: { } data } reply)
         {
-            return [];
+            return;
         }
-        var (users, _) = await DependentGuests.InPoolAsync(context.Connect, node, disk.Top.Volume);
-        return users.FindAll(user => user.Guest == guest.Name && user.Host != disk.Domain.Status.Name).ConvertAll(other =>
-            $"guest '{guest.Name}' is also defined on '{other.Host}', but the backup has this host's UEFI variables and TPM, which are "
-            + $"outdated if it ran there last. On the host that ran it last, run 'spm guest register {Shell.Word(guest.Name)}'");
+        var archive = GuestArchive.Read(data);
+        var isRunning = own.Exists(disk => disk.IsWrittenHere || disk.WatchedAs is not null);
+        if (!guest.IsRegistered && !isRunning && FirmwareFiles.Of(archive.Definition, "").Parts.Any())
+        {
+            archive = await new LastRun(context, guest, own).ArchiveAsync(node, archive);
+        }
+        captured.Add((archive, reply.Warnings ?? []));
     }
 
     static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)
@@ -131,6 +128,10 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         {
             context.Warn($"{disk.Target} of guest '{definition.Name}' ({disk.Layers[0].Path}) is not in a shared domain, so the guest's "
                 + "backup lacks it");
+        }
+        if (archive.FirmwareWarning is { } fault)
+        {
+            context.Warn($"{fault}. Run 'spm guest register {Shell.Word(definition.Name)}' on the host with its newest state");
         }
         foreach (var warning in warnings)
         {

@@ -58,6 +58,10 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
         }
         WarnOfInstants();
+        if (archive.FirmwareWarning is { } fault)
+        {
+            context.Warn($"{fault}. --checkpoint selects another backup");
+        }
     }
 
     /// <summary>Opens a disk's content, after <see cref="VerifyAsync"/>.</summary>

@@ -22,6 +22,10 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 return new() { Users = [.. world.Guests.Select(one => UserOf(one, tops)).Where(IsUser)] };
             case DefinitionAction.Find or DefinitionAction.Define:
                 return new(guest?.Describe());
+            case DefinitionAction.RanLast:
+                return new(Names: guest!.RanLastHere ? [node.HostName] : []);
+            case DefinitionAction.Export when guest is { IsDefined: false }:
+                return new();
             case DefinitionAction.Export:
                 return new(Data: guest!.Export(id => tops[id].Top.Image).Format()) { Warnings = world.ExportWarnings };
             case DefinitionAction.CheckVacancy:
@@ -52,7 +56,8 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
 
         return new(guest.Name, guest.Uuid, [.. guest.Disks.Select(disk => new UsedDiskReply(disk.Key, false, VolumeOf(disk.Value)))])
         {
-            IsRegistered = true,
+            IsRegistered = guest.IsRegistered,
+            Libvirt = !guest.IsRegistered && guest.IsDefined ? GuestUserReply.Defined : null,
         };
     }
 

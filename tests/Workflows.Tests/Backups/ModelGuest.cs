@@ -18,6 +18,14 @@ sealed class ModelGuest(string name, Guid uuid)
 
     public int Firmware { get; set; }
 
+    public bool IsRegistered { get; set; } = true;
+
+    /// <summary>The disks are as its last run on this host has left them.</summary>
+    public bool RanLastHere { get; set; }
+
+    /// <summary>False if this host's libvirt has forgotten the guest.</summary>
+    public bool IsDefined { get; set; } = true;
+
     public bool IsRunning { get; set; }
 
     /// <summary>Set while an in-place restore blocks its starts.</summary>
@@ -54,7 +62,8 @@ sealed class ModelGuest(string name, Guid uuid)
             var branch = imageOf(disk.Value) == disk.Value ? "" : $" branch='yes' disk='{disk.Value}'";
             return $"<disk type='file' device='disk'><source image='{imageOf(disk.Value)}'{branch}/><target dev='{disk.Key}'/></disk>";
         });
-        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><devices>{string.Concat(disks)}{OtherDevices}</devices></domain>";
+        var devices = $"<devices>{string.Concat(disks)}{OtherDevices}</devices>";
+        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><os firmware='efi'/>{devices}</domain>";
         return new(DomainXml.Parse(xml), new FirmwareState([new("nvram", BitConverter.GetBytes(Firmware))]));
     }
 }

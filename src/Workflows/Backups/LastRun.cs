@@ -1,0 +1,51 @@
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>H13: finds the firmware state that belongs to the disks of a stopped guest that is not registered.</summary>
+/// <remarks>Each of its hosts has its own files. The right ones are on the host whose last run left the disks as they are.</remarks>
+/// <param name="disks">The guest's writable disks.</param>
+sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupDisk> disks)
+{
+    /// <param name="node">The node that has exported <paramref name="own"/>.</param>
+    /// <returns>The archive of the last run's host, or else this host's with a <see cref="GuestArchive.FirmwareFault"/>.</returns>
+    public async Task<GuestArchive> ArchiveAsync(NodeClient node, GuestArchive own)
+    {
+        var (self, last) = ((await node.StatusAsync()).Name, await HostsAsync(node));
+        if (last.Contains(self))
+        {
+            return own;
+        }
+        if (last is [var host, ..])
+        {
+            return await TryExportAsync(host)
+                ?? own with { Firmware = FirmwareState.Empty, FirmwareFault = $"lacks the firmware state of its last run, on '{host}'" };
+        }
+        // No host can prove it, for example after a resize. Outdated keys are worth more than none.
+        var (users, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disks[0].Top.Volume);
+        var others = users.Select(user => user.Host).Union(silent).Except([self]).Select(name => $"'{name}'").ToList();
+        return others is [] ? own : own with { FirmwareFault = $"may have older firmware state than {string.Join(" or ", others)}" };
+    }
+
+    /// <summary>There are several if a later run has not written to the disks.</summary>
+    async Task<List<string>> HostsAsync(NodeClient node)
+    {
+        var hosts = (await node.HostsAsync()).Where(PoolHosts.MayAnswer).Select(host => host.Name).ToList();
+        foreach (var inDomain in disks.GroupBy(disk => disk.Url, disk => disk.Top.Volume))
+        {
+            var step = new DefinitionStep(DefinitionAction.RanLast, $"{guest.Uuid}", Names: [.. inDomain]);
+            hosts = await PoolHosts.CollectAsync(context.Connect, inDomain.Key, hosts, async at => (await at.StepAsync(step)).Names ?? []);
+        }
+        return hosts;
+    }
+
+    /// <returns>Null if that host's libvirt does not have the guest any more.</returns>
+    async Task<GuestArchive?> TryExportAsync(string host)
+    {
+        await using var there = context.Connect(disks[0].Url);
+        await there.OnAsync(host);
+        return (await there.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}"))).Data is { } data ? GuestArchive.Read(data) : null;
+    }
+}
