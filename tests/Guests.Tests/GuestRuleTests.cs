@@ -236,6 +236,25 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Equal("vm", Assert.Single(A.Libvirt.Defined).Name);
     }
 
+    [Fact]
+    public void A_disk_is_detached_from_a_guest_that_runs_beside_an_outdated_definition()
+    {
+        var xml = A.Folder.Read("vm.xml")!.Replace("</devices>", $"{DiskXml("vdb", Disks[1])}</devices>");
+        site.Step(B, DefinitionAction.Register, xml);
+        site.Step(A, DefinitionAction.Find);
+        site.Boot(A, DomainXml.Parse(A.Folder.Read("vm.xml")!));
+
+        site.World.Await(A.CallAsync(async node =>
+        {
+            await node.GuestOperations!.Libvirt.Definitions.RefreshAsync("vm");
+            return node;
+        }));
+        A.Libvirt.Define(PortableXml.Edit(DefinedOn(A)!, copy => PortableXml.SetDisk(copy, "vdb", null)));
+        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["vdb"]));
+
+        Assert.Equal("vda", Assert.Single(DomainXml.Parse(site.Stored()!.Xml).Disks).Target);
+    }
+
     [Theory]
     [InlineData("block", null)]
     [InlineData("file", "native")]

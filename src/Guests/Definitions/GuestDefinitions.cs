@@ -108,6 +108,27 @@ sealed class GuestDefinitions : IGuestDefinitions
         }
     }
 
+    /// <summary>Replaces the outdated definition of a guest that runs on this host. Call this before a disk is removed.</summary>
+    /// <remarks>Pacemaker starts a guest from the published XML, and leaves libvirt's stored definition as it is.</remarks>
+    public async Task RefreshAsync(string? guest)
+    {
+        var published = LibvirtFiles.In(folder.Location, "*.xml").Find(one => one.Name == guest || $"{one.Uuid}" == guest);
+        if (published is null || !folder.HasProcess(published.Name)
+            || LibvirtFiles.TryRead(folder.DefinitionOf(published.Name)) is not { } stored || stored.Uuid != published.Uuid)
+        {
+            return;
+        }
+        var current = (await StepAsync(new(DefinitionAction.Find, $"{stored.Uuid}"))).Guest?.Revision;
+        if (current is null || current == PortableXml.RevisionOf(stored))
+        {
+            return;
+        }
+        foreach (var warning in (await StepAsync(new(DefinitionAction.Define, $"{stored.Uuid}"))).Guest!.Warnings ?? [])
+        {
+            host.Log.Warn(warning);
+        }
+    }
+
     /// <summary>Saves a disk that was just added to a libvirt domain, or removed from it.</summary>
     public async Task<PlugDiskReply> FollowAsync(PlugDiskReply changed)
     {

@@ -91,7 +91,11 @@ sealed partial class LibvirtGuests(
         }
     }
 
-    public Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request) => editor.UnplugAsync(request, definitions.FollowAsync);
+    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request)
+    {
+        await definitions.RefreshAsync(request.Domain);
+        return await editor.UnplugAsync(request, definitions.FollowAsync);
+    }
 
     public async Task<LibvirtReply> ImportAsync(ImportDisksRequest request)
     {
