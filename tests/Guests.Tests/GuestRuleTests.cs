@@ -153,7 +153,7 @@ public sealed class GuestRuleTests : IDisposable
     public void H12_a_guest_that_is_renamed_after_it_was_unregistered_keeps_its_UEFI_variables(string os)
     {
         site.Step(A, DefinitionAction.Register, Xml("first", Disks[0], os));
-        site.Step(B, DefinitionAction.Unregister);
+        site.Unregister(B);
         var renamed = DomainXml.Parse($"{DefinedOn(B)!.Root}".Replace("<name>vm<", "<name>shop<"));
         B.Libvirt.Undefine("vm");
         B.Libvirt.Define(renamed);
@@ -197,7 +197,11 @@ public sealed class GuestRuleTests : IDisposable
     [Fact]
     public void H13_only_the_host_whose_run_left_the_disks_as_they_are_claims_the_last_run()
     {
-        var question = new DefinitionStep(DefinitionAction.RanLast, Uuid, Names: [Disks[0]]);
+        // The other disks are empty qcow2 images, which have no version.
+        var raw = $"{Guid.AllBitsSet}";
+        site.World.Await(B.CallAsync(node => node.AskAsync(new CreateVolumeRequest(raw, Image: raw, 1 << 20, "raw", null))));
+        site.Step(A, DefinitionAction.Register, Xml("raw", raw));
+        var question = new DefinitionStep(DefinitionAction.RanLast, Uuid, Names: [raw]);
         GuestHost[] Claimants() => Array.FindAll(site.World.Hosts, host => site.Step(host, question).Names is [_]);
 
         foreach (var host in new[] { A, B, A })
@@ -311,7 +315,7 @@ public sealed class GuestRuleTests : IDisposable
     {
         site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data));
 
-        var removed = site.Step(B, new(DefinitionAction.Unregister, Uuid) { Force = true }).Guest!;
+        var removed = site.Unregister(B, force: true);
 
         Assert.Contains("is not complete", Assert.Single(removed.Warnings!));
         site.Step(B, DefinitionAction.Register);

@@ -68,6 +68,15 @@ sealed class GuestSite : IDisposable
 
     public DefinitionStepReply Step(GuestHost host, DefinitionAction action, string? xml = null) => Step(host, new(action, "vm", xml));
 
+    /// <summary>Also clears the guest volume through <see cref="Stored"/>, so that the guest can be registered again.</summary>
+    public DefinitionReply Unregister(GuestHost host, bool force = false)
+    {
+        Assert.NotNull(Stored());
+        var removed = Step(host, new(DefinitionAction.Unregister, Uuid) { Force = force }).Guest!;
+        Assert.Null(Stored());
+        return removed;
+    }
+
     /// <summary>Replaces the image UUIDs with the host's paths.</summary>
     public DomainXml Render(GuestHost host, DomainXml domain)
     {
