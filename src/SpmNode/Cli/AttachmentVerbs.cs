@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -72,7 +73,9 @@ static class AttachmentVerbs
         command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);
-            var removed = await node.UnplugAsync(new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!));
+            var request = new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!);
+            var removed = DomainRoute.Current is { IsFallback: true }
+                ? await TargetRemoval.RunAsync(CommandContext.Create(), request, parsed.GetValue(on)) : await node.UnplugAsync(request);
             Output.Print(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
         });
         return command.In(DomainScope.Of(disk));

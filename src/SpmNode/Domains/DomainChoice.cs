@@ -8,10 +8,19 @@ sealed class DomainChoice(DomainRoute route)
     readonly WorkflowContext context = CommandContext.Create() with { Domains = route };
 
     /// <param name="on">The host whose guests are searched; null for this one.</param>
-    public async Task<DomainRoute> ChooseAsync(DomainScope scope, string? on = null) =>
-        scope is DomainScope.NewVolume volume ? await PlaceAsync(volume)
-        : route.Chosen is not null ? route
-        : route with { Chosen = await FindAsync(scope, on) ?? route.All[0], IsProvisional = scope == DomainScope.Deferred };
+    public async Task<DomainRoute> ChooseAsync(DomainScope scope, string? on = null)
+    {
+        if (scope is DomainScope.NewVolume volume)
+        {
+            return await PlaceAsync(volume);
+        }
+        if (route.Chosen is not null)
+        {
+            return route;
+        }
+        var found = await FindAsync(scope, on);
+        return route with { Chosen = found ?? route.All[0], IsFallback = found is null, IsProvisional = scope == DomainScope.Deferred };
+    }
 
     static string Names<T>(IEnumerable<Answer<DomainNode, T>> answers) =>
         string.Join(" and ", answers.Select(one => $"'{one.Domain.Name}'"));

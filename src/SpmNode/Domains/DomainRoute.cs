@@ -17,6 +17,9 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All) : DomainSet(All)
     /// <summary>The user has named no domain, and the command chooses one itself after reading its input.</summary>
     public bool IsProvisional { get; init; }
 
+    /// <summary>The user has named no domain, and none has what the command names, so <see cref="Chosen"/> is merely the first.</summary>
+    public bool IsFallback { get; init; }
+
     /// <summary>The domain of the volume that <c>--from</c> or <c>--parent</c> names, if it differs from <see cref="Chosen"/>.</summary>
     public DomainNode? Origin { get; init; }
 
