@@ -98,7 +98,7 @@ public enum DefinitionAction
     /// <summary>Removes an unplugged disk from the guest's run. It fails for the last one.</summary>
     ReleaseDisk,
 
-    /// <summary>Returns this host's name if the given top volumes are as the guest's last run here has left them.</summary>
+    /// <summary>Compares top volumes with the guest's last run here. It returns this host's name, unless there was no such run.</summary>
     RanLast,
 }
 
@@ -125,6 +125,9 @@ public sealed record DefinitionStepReply(
 
     /// <summary>What an exported archive lacks.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
+
+    /// <summary>The volumes are as the guest's last run on this host has left them.</summary>
+    public bool? RanLast { get; init; }
 }
 
 /// <param name="Host">The host that runs the guest, or ran it last.</param>

@@ -202,7 +202,7 @@ public sealed class GuestRuleTests : IDisposable
         site.World.Await(B.CallAsync(node => node.AskAsync(new CreateVolumeRequest(raw, Image: raw, 1 << 20, "raw", null))));
         site.Step(A, DefinitionAction.Register, Xml("raw", raw));
         var question = new DefinitionStep(DefinitionAction.RanLast, Uuid, Names: [raw]);
-        GuestHost[] Claimants() => Array.FindAll(site.World.Hosts, host => site.Step(host, question).Names is [_]);
+        GuestHost[] Claimants() => Array.FindAll(site.World.Hosts, host => site.Step(host, question).RanLast == true);
 
         foreach (var host in new[] { A, B, A })
         {

@@ -159,7 +159,8 @@ sealed class GuestDefinitions : IGuestDefinitions
                 await runDisks.ProbeAsync(disk);
                 return new();
             case DefinitionAction.RanLast when step.Names is [_, ..] tops && Guid.TryParse(step.Guest, out var stopped):
-                return new(Names: await saved.RanLastAsync(stopped, tops) ? [host.Membership.Identity.Name] : []);
+                var ranLast = await saved.RanLastAsync(stopped, tops);
+                return new(Names: ranLast is null ? [] : [host.Membership.Identity.Name]) { RanLast = ranLast };
             case DefinitionAction.CheckVacancy:
                 await restoration.RequireVacancyAsync(XmlOf(step));
                 return new();

@@ -69,7 +69,7 @@ sealed class Registration(
                 if (!force)
                 {
                     throw Refusal.Conflict($"{mixture}. Run 'spm guest restore DIRECTORY {guest.Word} --in-place' with any of its "
-                        + "backups. If none is left, add --force to keep the disks as they are.");
+                        + $"backups. If none is left, 'spm guest unregister {guest.Word} --force' keeps the disks as they are.");
                 }
                 notes.Warnings.Add($"{mixture}. 'spm disk list' shows the previous content of a replaced disk as NAME@replaced-ID");
             }

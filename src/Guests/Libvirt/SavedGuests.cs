@@ -82,10 +82,15 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     /// <summary>H13: whether these top volumes are as the guest's last run on this host has left them.</summary>
-    public async Task<bool> RanLastAsync(Guid domain, IEnumerable<string> tops)
+    /// <returns>Null if the guest was never started here.</returns>
+    public async Task<bool?> RanLastAsync(Guid domain, IEnumerable<string> tops)
     {
+        if (Read(domain) is not { } run)
+        {
+            return null;
+        }
         // A start that failed has also opened the disks, but was never marked.
-        if (Read(domain) is not { HasEnded: true, IsMarked: true } run)
+        if (!run.HasEnded || !run.IsMarked)
         {
             return false;
         }

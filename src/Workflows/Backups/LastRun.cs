@@ -13,7 +13,9 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
     /// <returns>The archive of the last run's host, or else this host's with a <see cref="GuestArchive.FirmwareFault"/>.</returns>
     public async Task<GuestArchive> ArchiveAsync(NodeClient node, GuestArchive own)
     {
-        var (self, last) = ((await node.StatusAsync()).Name, await HostsAsync(node));
+        var (self, runs) = ((await node.StatusAsync()).Name, await RunsAsync(node));
+        // There are several if a later run has not written to the disks.
+        var last = runs.Where(run => run.Value).Select(run => run.Key).ToList();
         if (last.Contains(self))
         {
             return own;
@@ -25,20 +27,24 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
         }
         // No host can prove it, for example after a resize. Outdated keys are worth more than none.
         var (users, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disks[0].Top.Volume);
-        var others = users.Select(user => user.Host).Union(silent).Except([self]).Select(name => $"'{name}'").ToList();
+        var others = users.Select(user => user.Host).Union(runs.Keys).Union(silent).Except([self]).Select(name => $"'{name}'").ToList();
         return others is [] ? own : own with { FirmwareFault = $"may have older firmware state than {string.Join(" or ", others)}" };
     }
 
-    /// <summary>There are several if a later run has not written to the disks.</summary>
-    async Task<List<string>> HostsAsync(NodeClient node)
+    /// <returns>The hosts that have run the guest, each with whether all disks are as it has left them.</returns>
+    async Task<Dictionary<string, bool>> RunsAsync(NodeClient node)
     {
         var hosts = (await node.HostsAsync()).Where(PoolHosts.MayAnswer).Select(host => host.Name).ToList();
-        foreach (var inDomain in disks.GroupBy(disk => disk.Url, disk => disk.Top.Volume))
+        var domains = disks.ToLookup(disk => disk.Url, disk => disk.Top.Volume);
+        List<DefinitionStepReply> replies = [];
+        foreach (var inDomain in domains)
         {
             var step = new DefinitionStep(DefinitionAction.RanLast, $"{guest.Uuid}", Names: [.. inDomain]);
-            hosts = await PoolHosts.CollectAsync(context.Connect, inDomain.Key, hosts, async at => (await at.StepAsync(step)).Names ?? []);
+            replies.AddRange(await PoolHosts.CollectAsync<DefinitionStepReply>(
+                context.Connect, inDomain.Key, hosts, async there => [await there.StepAsync(step)]));
         }
-        return hosts;
+        return replies.Where(reply => reply.Names is [_]).GroupBy(reply => reply.Names![0])
+            .ToDictionary(host => host.Key, host => host.Count(reply => reply.RanLast == true) == domains.Count);
     }
 
     /// <returns>Null if that host's libvirt does not have the guest any more.</returns>

@@ -50,11 +50,13 @@ public sealed class LastRunTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("live")]
-    [InlineData("dead")]
-    public async Task If_no_host_can_prove_the_last_run_then_the_backup_and_all_its_readers_say_so(string state)
+    [InlineData("live", true, null)]
+    [InlineData("live", false, false)]
+    [InlineData("dead", false, null)]
+    public async Task If_no_host_can_prove_the_last_run_then_the_backup_and_its_readers_say_so(string state, bool isDefined, bool? ranLast)
     {
         const string Fault = "may have older firmware state than 'host2'";
+        (there.IsDefined, there.RanLastHere) = (isDefined, ranLast);
         Join(state);
 
         await BackUpAsync();
@@ -68,7 +70,12 @@ public sealed class LastRunTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_only_host_needs_no_proof() => Assert.Null((await BackUpAsync()).FirmwareFault);
+    public async Task A_guest_that_no_other_host_has_known_needs_no_proof()
+    {
+        elsewhere.Guests.Clear();
+        Join("live");
+        Assert.Null((await BackUpAsync()).FirmwareFault);
+    }
 
     void Join(string state)
     {

@@ -23,7 +23,7 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
             case DefinitionAction.Find or DefinitionAction.Define:
                 return new(guest?.Describe());
             case DefinitionAction.RanLast:
-                return new(Names: guest!.RanLastHere ? [node.HostName] : []);
+                return new(Names: guest?.RanLastHere is null ? [] : [node.HostName]) { RanLast = guest?.RanLastHere };
             case DefinitionAction.Export when guest is { IsDefined: false }:
                 return new();
             case DefinitionAction.Export:

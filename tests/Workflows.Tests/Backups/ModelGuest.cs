@@ -20,8 +20,8 @@ sealed class ModelGuest(string name, Guid uuid)
 
     public bool IsRegistered { get; set; } = true;
 
-    /// <summary>The disks are as its last run on this host has left them.</summary>
-    public bool RanLastHere { get; set; }
+    /// <summary>The disks are as its last run on this host has left them; null if it never ran here.</summary>
+    public bool? RanLastHere { get; set; }
 
     /// <summary>False if this host's libvirt has forgotten the guest.</summary>
     public bool IsDefined { get; set; } = true;
