@@ -16,6 +16,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
     const int HugePageBytes = 2 << 20;
 
     readonly AlignedBufferPool? pool;
+    readonly bool isMapping;
     byte* start;
     int references;
     bool rented;
@@ -30,12 +31,21 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
         NativeMemory.Clear(start, (nuint)capacity);
     }
 
+    AlignedBuffer(byte* mapping, int capacity)
+    {
+        start = mapping;
+        (Capacity, isMapping) = (capacity, true);
+    }
+
     public int Capacity { get; }
 
     /// <summary>The address to pass to the kernel. Valid only while a reference is held.</summary>
     internal long Address => (long)start;
 
     public override Memory<byte> Memory => CreateMemory(0, Capacity);
+
+    /// <summary>Takes ownership of memory from mmap. The caller must dispose of the buffer.</summary>
+    internal static AlignedBuffer OfMapping(byte* mapping, int capacity) => new AlignedBuffer(mapping, capacity).Rented();
 
     /// <summary>Returns an exact range, since the pool rounds the capacity up.</summary>
     public Memory<byte> Slice(int offset, int length) => CreateMemory(offset, length);
@@ -114,10 +124,15 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 
     internal void Free()
     {
-        if (start is not null)
+        if (start is not null && isMapping)
+        {
+            _ = Libc.munmap(start, (nuint)Capacity);
+        }
+        else
         {
             NativeMemory.AlignedFree(start);
-            start = null;
         }
+
+        start = null;
     }
 }

@@ -8,11 +8,15 @@ namespace OvirtSpm.Linux;
 public sealed class ImageFile : IImageFile
 {
     readonly SafeFileHandle handle;
+    readonly DirectTwin direct;
     readonly string path;
     readonly DateTime written;
 
-    internal ImageFile(string path, SafeFileHandle handle) =>
+    internal ImageFile(string path, SafeFileHandle handle)
+    {
         (this.path, this.handle, SizeBytes, written) = (path, handle, RandomAccess.GetLength(handle), File.GetLastWriteTimeUtc(handle));
+        direct = new DirectTwin(handle, Libc.O_RDONLY);
+    }
 
     public long SizeBytes { get; }
 
@@ -61,7 +65,7 @@ public sealed class ImageFile : IImageFile
     {
         for (var done = 0; done < buffer.Length;)
         {
-            var count = RandomAccess.Read(handle, buffer.Span[done..], offsetBytes + done);
+            var count = RandomAccess.Read(direct.For(offsetBytes + done, buffer[done..]) ?? handle, buffer.Span[done..], offsetBytes + done);
             done += count > 0 ? count : throw new IOException(
                 $"{path} was truncated while being read: {buffer.Length - done} bytes at {offsetBytes + done} are missing.");
         }
@@ -93,5 +97,9 @@ public sealed class ImageFile : IImageFile
 
     public string Edition => $"{SizeBytes} bytes of {written:O}";
 
-    public void Dispose() => handle.Dispose();
+    public void Dispose()
+    {
+        direct.Dispose();
+        handle.Dispose();
+    }
 }

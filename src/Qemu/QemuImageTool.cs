@@ -2,6 +2,7 @@ using System.Text.Json;
 using OvirtSpm.DataPath.Nbd.Client;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Qemu;
 
@@ -14,12 +15,14 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     /// </summary>
     const int LeaksOnly = 3;
 
+    readonly QemuTransfer transfer = new(space, server, scratch, clock);
+
     public async Task CheckAsync(IReadOnlyList<ImageLayer> layers)
     {
         foreach (var layer in layers)
         {
             using var open = space.Open(layer.Volume);
-            await ServedLayers.CheckAsync(layer, ServedLayers.Table(space, layer));
+            await StoredChain.CheckAsync(layer, ServedLayers.Table(space, layer));
         }
     }
 
@@ -46,12 +49,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
 
     public async Task<long> MeasureAsync(IReadOnlyList<ImageLayer> chain, VolumeFormat target, CancellationToken stop)
     {
-        await using var served = await ServeAsync(chain, null, _ => false);
-        await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
-        var address = await daemon.ExportAsync(stop);
-        var measured = await QemuCommand.RunAsync(
-            $"measuring volume {chain[0].Volume}", served.Directory, ["measure", "--output=json", "-f", "raw", "-O", Name(target), address], null, stop);
-        return Read(measured, "required", $"volume {chain[0].Volume}");
+        await using var source = await transfer.OpenAsync(chain, stop);
+        return target == VolumeFormat.Raw ? source.SizeBytes : await DiskCopy.MeasureAsync(source, stop);
     }
 
     public async Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop)
@@ -130,15 +129,8 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
 
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
-        await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [.. chain, target], mayWrite, layer => layer == target, grow);
-        await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
-        var address = await daemon.ExportAsync(stop);
-        string[] zero = target.IsBlank ? ["--target-is-zero"] : [];
-        // Without -W, only one write would be in flight.
-        await QemuCommand.RunAsync(
-            $"copying volume {chain[0].Volume}", served.Directory,
-            ["convert", "-p", "-n", "-W", .. zero, "-f", "raw", "-O", Name(target.Format), address, served.UriOf(target)], progress, stop);
-        await served.FlushAsync();
+        await using var source = await transfer.OpenAsync(chain, stop);
+        await transfer.FillAsync(source, target, grow, mayWrite, progress, stop);
     }
 
     public async Task<long> ResizeAsync(ImageLayer image, long capacityBytes, Func<bool> mayWrite, CancellationToken stop)

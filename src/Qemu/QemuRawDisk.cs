@@ -3,12 +3,9 @@ using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>Accesses an image's guest-visible contents, as an NBD client of the qemu-storage-daemon that has the image open.</summary>
+/// <summary>Reads an image's guest-visible contents, as an NBD client of the qemu-storage-daemon that has the image open.</summary>
 sealed class QemuRawDisk : IRawDisk
 {
-    const int LongestZero = 1 << 30;
-    const uint NoSpace = 28, NotPermitted = 1;
-
     readonly IAsyncDisposable served;
     readonly StorageDaemon daemon;
     readonly NbdClient client;
@@ -19,22 +16,19 @@ sealed class QemuRawDisk : IRawDisk
 
     public long SizeBytes => client.SizeBytes;
 
-    public bool IsBlank { get; private init; }
-
     /// <summary>Takes ownership of the exports and the daemon. They are disposed with the disk, or immediately if opening fails.</summary>
     /// <param name="name">The disk's name, for error messages.</param>
     /// <param name="advice">The advice to append to an I/O error.</param>
     public static async Task<QemuRawDisk> OpenAsync(
-        IAsyncDisposable served, Func<Task<StorageDaemon>> open, bool writable, string name, CancellationToken stop,
-        string advice = "See the node's log; it is safe to resend the same data", bool isBlank = false)
+        IAsyncDisposable served, Func<Task<StorageDaemon>> open, string name, string advice, CancellationToken stop)
     {
         StorageDaemon? daemon = null;
         try
         {
             daemon = await open();
-            await daemon.ExportAsync(stop, writable);
+            await daemon.ExportAsync(stop);
             var client = await NbdClient.ConnectAsync(daemon.Socket, StorageDaemon.ExportName, stop);
-            return new QemuRawDisk(served, daemon, client, name, advice) { IsBlank = isBlank };
+            return new QemuRawDisk(served, daemon, client, name, advice);
         }
         catch
         {
@@ -44,23 +38,26 @@ sealed class QemuRawDisk : IRawDisk
         }
     }
 
-    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => Check(await AskAsync(() => client.ReadAsync(offsetBytes, buffer, stop)), "read");
-
-    // Ignores cancellation: the caller must not reuse the buffer while the request is still in flight.
-    public async Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
-        Check(await AskAsync(() => client.WriteAsync(offsetBytes, data, CancellationToken.None)), "written");
-
-    public async Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop)
+    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
     {
-        for (var done = 0L; done < lengthBytes; done += LongestZero)
+        try
         {
-            stop.ThrowIfCancellationRequested();
-            var step = (int)Math.Min(LongestZero, lengthBytes - done);
-            Check(await AskAsync(() => client.ZeroAsync(offsetBytes + done, step, CancellationToken.None)), "written");
+            if (await client.ReadAsync(offsetBytes, buffer, stop) is not 0 and var error)
+            {
+                throw Refusal.Unavailable($"{name} was not read: error {error}. {advice}.");
+            }
+        }
+        catch (IOException gone)
+        {
+            throw Refusal.Unavailable($"{name} is no longer reachable: {gone.Message}");
         }
     }
 
-    public async Task FlushAsync(CancellationToken stop) => Check(await AskAsync(() => client.FlushAsync(CancellationToken.None)), "flushed");
+    public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) => throw new NotSupportedException();
+
+    public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) => throw new NotSupportedException();
+
+    public Task FlushAsync(CancellationToken stop) => throw new NotSupportedException();
 
     public async Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop)
     {
@@ -82,32 +79,5 @@ sealed class QemuRawDisk : IRawDisk
         await client.DisposeAsync();
         await daemon.DisposeAsync();
         await served.DisposeAsync();
-    }
-
-    async Task<uint> AskAsync(Func<Task<uint>> ask)
-    {
-        try
-        {
-            return await ask();
-        }
-        catch (IOException gone)
-        {
-            throw Refusal.Unavailable($"{name} is no longer reachable: {gone.Message}");
-        }
-    }
-
-    void Check(uint error, string done)
-    {
-        switch (error)
-        {
-            case 0:
-                return;
-            case NoSpace:
-                throw Refusal.NoSpace($"{name} was not {done}: the pool is full. Delete volumes or add a device, then resend the data.");
-            case NotPermitted:
-                throw Refusal.NotLeader($"{name} was not {done}: this host is no longer the SPM.");
-            default:
-                throw Refusal.Unavailable($"{name} was not {done}: error {error}. {advice}.");
-        }
     }
 }

@@ -1,10 +1,11 @@
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Linux;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Qemu;
 
-/// <summary>
-/// Copies between files and volumes with qemu-img, which accesses everything through our NBD sockets except for a file that it creates.
-/// </summary>
+/// <summary>Copies between files and volumes. QEMU takes part only for images that we cannot read or write ourselves.</summary>
+/// <remarks>Its tools access everything through our NBD sockets, except for a file that they create.</remarks>
 sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scratch, TimeProvider clock) : IImageTransfer
 {
     public Task<long> MeasureAsync(ImageSource source, VolumeFormat target, CancellationToken stop) => MeasureAsync(server, scratch, source, target, stop);
@@ -19,20 +20,42 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
         return QemuImageTool.Read(measured, "required", source.Name);
     }
 
-    public async Task ImportAsync(ImageSource source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
+    public async Task ImportAsync(
+        ImageSource source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
-        await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [target], mayWrite, _ => true, grow);
-        // One qemu-img process uses both sockets, so both must be in its working directory.
-        await using var file = ServedFile.ServeBeside(server, served.Directory, source);
-        await CheckSizeAsync(file, source, stop);
-        string[] zero = target.IsBlank ? ["--target-is-zero"] : [];
-        await QemuCommand.RunAsync(
-            $"importing {source.Name}", served.Directory, ["convert", "-p", "-n", .. zero, "-O", QemuImageTool.Name(target.Format), file.Address, served.UriOf(target)], progress, stop);
-        await served.FlushAsync();
+        await using var disk = await OpenAsync(server, scratch, source, clock, stop);
+        await FillAsync(disk, target, grow, mayWrite, progress, stop);
         await source.RequireIntactAsync();
     }
 
-    public async Task ExportAsync(IReadOnlyList<ImageLayer> chain, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
+    /// <summary>Writes a disk's contents as the image of a new volume.</summary>
+    public async Task FillAsync(
+        IRawDisk source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
+    {
+        await using var disk = await OpenAsync(target, grow, mayWrite, stop);
+        using var buffers = AlignedBufferPool.Shared.RentAligned(CopyPipeline.BufferBytes);
+        await DiskCopy.ToVolumeAsync(source, disk, buffers.Memory, progress, stop);
+    }
+
+    public async Task ExportAsync(
+        IReadOnlyList<ImageLayer> chain, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
+    {
+        if (format is not (DiskFormat.Raw or DiskFormat.Qcow2))
+        {
+            await ExportForeignAsync(chain, path, format, progress, stop);
+            return;
+        }
+        await using var disk = await OpenAsync(chain, stop);
+        using var buffers = AlignedBufferPool.Shared.RentAligned(CopyPipeline.BufferBytes);
+        var source = new DiskReader(disk.SizeBytes, await disk.RunsAsync(stop), disk.ReadAsync, buffers.Memory);
+        await using var file = new BulkFile(path);
+        await (format == DiskFormat.Raw
+            ? DiskCopy.ToRawFileAsync(source, file, progress, stop)
+            : DiskCopy.ToQcow2FileAsync(source, file, isIncrement: false, progress, stop));
+    }
+
+    async Task ExportForeignAsync(
+        IReadOnlyList<ImageLayer> chain, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop)
     {
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, chain, null, _ => false);
         await using var daemon = await StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop);
@@ -42,30 +65,39 @@ sealed class QemuTransfer(IExtentSpace space, IVolumeServer server, string scrat
             createsFiles: true);
     }
 
-    public async Task<IRawDisk> OpenAsync(ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, CancellationToken stop)
+    public Task<IRawDisk> OpenAsync(ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, CancellationToken stop)
     {
-        var served = await ServedLayers.ServeAsync(space, server, scratch, clock, [target], mayWrite, _ => true, grow);
-        return await QemuRawDisk.OpenAsync(
-            served, () => StorageDaemon.OpenAsync(served, [target], _ => true, clock, stop), writable: true,
-            $"volume {target.Volume}", stop, isBlank: target.IsBlank);
+        var volume = new VolumeWriter(space, target, grow, mayWrite);
+        return Task.FromResult<IRawDisk>(target.Format == VolumeFormat.Cow
+            ? new NewQcow2Disk(volume, target.CapacityBytes)
+            : new NewRawDisk(volume, Math.Min(target.SizeBytes, volume.AllocatedBytes), target.IsBlank));
     }
 
     public async Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain, CancellationToken stop)
     {
+        if (await StoredChain.TryOpenAsync(space, chain) is { } direct)
+        {
+            return direct;
+        }
         var served = await ServedLayers.ServeAsync(space, server, scratch, clock, chain, null, _ => false);
         return await QemuRawDisk.OpenAsync(
-            served, () => StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop), writable: false, $"volume {chain[0].Volume}", stop);
+            served, () => StorageDaemon.OpenAsync(served, chain, _ => false, clock, stop), $"volume {chain[0].Volume}",
+            "See the node's log", stop);
     }
 
     /// <summary>Opens the guest-visible contents of an image file. No pool is required.</summary>
     public static async Task<IRawDisk> OpenAsync(IVolumeServer server, string scratch, ImageSource source, TimeProvider clock, CancellationToken stop)
     {
+        if (await RawFileDisk.TryOpenAsync(source) is { } direct)
+        {
+            return direct;
+        }
         var served = ServedFile.Serve(server, scratch, source);
         return await QemuRawDisk.OpenAsync(served, async () =>
         {
             await CheckSizeAsync(served, source, stop);
             return await StorageDaemon.OpenAsync(served, source.Name, clock, stop);
-        }, writable: false, source.Name, stop, "Part of it is damaged: copy or download it again");
+        }, source.Name, "Part of it is damaged: copy or download it again", stop);
     }
 
     /// <summary>Converts a raw image to a new file in another format. No pool is required.</summary>

@@ -13,13 +13,12 @@ sealed class ServedFile : IAsyncDisposable
     readonly IServedVolume served;
     readonly DiskFormat format;
 
-    /// <summary>Null if the caller owns the directory.</summary>
-    readonly ScratchDirectory? own;
+    readonly ScratchDirectory own;
 
-    ServedFile(string directory, ScratchDirectory? own, IServedVolume served, DiskFormat format) => (Directory, this.own, this.served, this.format) = (directory, own, served, format);
+    ServedFile(ScratchDirectory own, IServedVolume served, DiskFormat format) => (this.own, this.served, this.format) = (own, served, format);
 
     /// <summary>The working directory for QEMU's tools.</summary>
-    public string Directory { get; }
+    public string Directory => own.Path;
 
     public static ServedFile Serve(IVolumeServer server, string scratch, ImageSource source)
     {
@@ -27,24 +26,17 @@ sealed class ServedFile : IAsyncDisposable
         try
         {
             ToolUser.AdmitTo(directory.Path);
-            return Serve(server, directory.Path, directory, source);
+            var socket = Path.Combine(directory.Path, ExportName);
+            var file = source.Format == DiskFormat.Vpc ? new SizedVhd(source.File) : source.File;
+            var served = server.Serve(socket, new FileExport(ExportName, file));
+            ToolUser.AdmitToSocket(socket);
+            return new ServedFile(directory, served, source.Format);
         }
         catch
         {
             directory.Dispose();
             throw;
         }
-    }
-
-    /// <param name="directory">The socket directory of the volumes that the same tool writes.</param>
-    public static ServedFile ServeBeside(IVolumeServer server, string directory, ImageSource source) => Serve(server, directory, null, source);
-
-    static ServedFile Serve(IVolumeServer server, string directory, ScratchDirectory? own, ImageSource source)
-    {
-        var socket = Path.Combine(directory, ExportName);
-        var served = server.Serve(socket, new FileExport(ExportName, source.Format == DiskFormat.Vpc ? new SizedVhd(source.File) : source.File));
-        ToolUser.AdmitToSocket(socket);
-        return new ServedFile(directory, own, served, source.Format);
     }
 
     /// <summary>
@@ -86,6 +78,6 @@ sealed class ServedFile : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await served.DisposeAsync();
-        own?.Dispose();
+        own.Dispose();
     }
 }

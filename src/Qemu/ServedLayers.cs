@@ -1,4 +1,5 @@
 using OvirtSpm.DataPath.Nbd;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Qemu;
 
@@ -39,7 +40,7 @@ sealed class ServedLayers : IAsyncDisposable
                 var table = Table(space, layer);
                 if (!isNew)
                 {
-                    await CheckAsync(layer, table);
+                    await StoredChain.CheckAsync(layer, table);
                 }
                 var grows = grow is not null && writable(layer);
                 var options = new VolumeExportOptions(layer.Volume, grows ? layer.SizeBytes : Math.Min(layer.SizeBytes, table.AllocatedBytes))
@@ -66,19 +67,7 @@ sealed class ServedLayers : IAsyncDisposable
         }
     }
 
-    public static SegmentTable Table(IExtentSpace space, ImageLayer layer) =>
-        new(layer.Segments.Select(segment => space.Segment(layer.Volume, segment)), 0, 0);
-
-    /// <summary>
-    /// Validates the header before a tool opens the image: guest-controlled data must not make the tool access this host's files.
-    /// </summary>
-    public static async Task CheckAsync(ImageLayer layer, SegmentTable table)
-    {
-        if (layer.Format == VolumeFormat.Cow && await VolumeHeader.FaultAsync(new VolumeImage(table), layer.HasParent) is { } fault)
-        {
-            throw Refusal.Conflict($"the image of volume {layer.Volume} was not opened: {fault}.");
-        }
-    }
+    public static SegmentTable Table(IExtentSpace space, ImageLayer layer) => SegmentTable.Of(space, layer.Volume, layer.Segments);
 
     static async Task<GrowthAnswer> GrowAsync(VolumeExport export, GrowLayer grow, long bytes, Func<SegmentReply, VolumeSegment> locate)
     {

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps.Copies;
+
 namespace OvirtSpm.Api.Client;
 
 /// <summary>A read-only, point-in-time view of a volume in another domain, backed by a download from that domain's SPM.</summary>
@@ -9,6 +11,8 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     /// <summary>The longest wait for the remote SPM to close the download.</summary>
     static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
+    readonly TransferChannel channel = new(spm, spm, transfer);
+    ISharedMemory? memory;
     volatile bool isBroken;
 
     public long SizeBytes => transfer.SizeBytes;
@@ -59,10 +63,18 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
         }
     });
 
+    /// <summary>Takes ownership of a memory, and offers it to the node.</summary>
+    /// <returns>The buffers for the pieces; empty if the node cannot use the memory.</returns>
+    public async Task<Memory<byte>> ShareAsync(ISharedMemory? shared)
+    {
+        await channel.TryOpenAsync(memory = shared);
+        return channel.Buffers;
+    }
+
     /// <remarks>After a cancellation, the request may still write to the buffer, so the caller must not reuse it.</remarks>
     public Task ReadAsync(DiskPiece piece, CancellationToken stop) => UseAsync(async () =>
     {
-        await spm.GetAsync(transfer, piece).WaitAsync(stop);
+        await channel.GetAsync(piece).WaitAsync(stop);
         return true;
     });
 
@@ -85,6 +97,8 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
     /// <summary>Closes the download. Until then, the remote SPM keeps the volume unchanged.</summary>
     public async ValueTask DisposeAsync()
     {
+        await channel.DisposeAsync();
+        memory?.Dispose();
         await (isBroken ? EndAsync(spm, transfer.Transfer) : AwaitCloseAsync(spm.FinishTransferAsync(transfer.Transfer)));
         await spm.DisposeAsync();
     }

@@ -1,12 +1,13 @@
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Converts a raw image file to a new file in another format.</summary>
 delegate Task ConvertFile(string raw, string path, DiskFormat format, IProgress<double> progress, CancellationToken stop);
 
-/// <summary>Imports and exports local files through the SPM's HTTP API. Zero ranges are not transferred as data.</summary>
+/// <summary>Imports and exports local files through a pool's nodes. Zero ranges are not transferred as data.</summary>
 /// <param name="open">Opens the guest-visible content of an image file.</param>
 sealed class RemoteTransfer(
     ConnectNode connect, string url, Func<ImageSource, CancellationToken, Task<IRawDisk>> open, ConvertFile convert) : IFileTransfer
@@ -17,13 +18,16 @@ sealed class RemoteTransfer(
     /// <summary>Creates the file of an export.</summary>
     public Func<string, Stream> CreateFile { get; init; } = path => new FileStream(path, FileMode.CreateNew);
 
+    /// <summary>Creates the memory for a <see cref="TransferChannel"/>; it returns null if that is not possible.</summary>
+    public Func<ISharedMemory?> CreateMemory { get; init; } = () => null;
+
     public async Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop)
     {
         await using var disk = await open(file, stop);
         var runs = await disk.RunsAsync(stop);
         return await UploadAsync(new UploadRequest(file.VirtualSizeBytes, request), progress, stop, async sender =>
         {
-            await sender.SendMissingAsync(runs, Reader(disk));
+            await sender.SendMissingAsync(runs, disk.ReadAsync);
             await sender.CompleteAsync();
             await file.RequireIntactAsync();
         });
@@ -44,7 +48,7 @@ sealed class RemoteTransfer(
             await using var disk = sender.HasSentAll ? null : await open(file, stop);
             if (disk is not null)
             {
-                await sender.SendMissingAsync(await disk.RunsAsync(stop), Reader(disk));
+                await sender.SendMissingAsync(await disk.RunsAsync(stop), disk.ReadAsync);
             }
             await sender.CompleteAsync();
         });
@@ -85,17 +89,24 @@ sealed class RemoteTransfer(
         await using var here = await LeaderAsync();
         await using var there = await target.LeaderAsync();
         var download = await here.BeginDownloadAsync(request.Source!, ids.Next());
+        using var memory = CreateMemory();
+        await using var source = new TransferChannel(asked, here, download);
         return await CancelOnErrorAsync(here, download.Transfer, stop, async () =>
         {
             var upload = await there.BeginUploadAsync(new UploadRequest(download.SizeBytes, request with { Source = null }));
+            await using var channel = new TransferChannel(target.asked, there, upload);
             return await CancelOnErrorAsync(there, upload.Transfer, stop, async () =>
             {
                 // R24: a repeated request finds its upload complete.
                 var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
-                await using var sender = new UploadSender(there, upload, download.SizeBytes, progress, stop);
+                if (extents.Count > 0 && await source.TryOpenAsync(memory) && !await channel.TryOpenAsync(memory))
+                {
+                    // The memory is used for both transfers or for neither.
+                    await source.DisposeAsync();
+                }
+                await using var sender = new UploadSender(channel, download.SizeBytes, progress, stop);
                 await sender.SendMissingAsync(
-                    extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)),
-                    piece => here.GetAsync(download, piece));
+                    extents.Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero)), source.GetAsync);
                 await sender.CompleteAsync();
                 await here.FinishTransferAsync(download.Transfer);
                 return await there.FinishTransferAsync(upload.Transfer);
@@ -105,13 +116,13 @@ sealed class RemoteTransfer(
 
     public ValueTask DisposeAsync() => asked.DisposeAsync();
 
-    static PieceStep Reader(IRawDisk disk) => piece => piece.ForDataAsync((at, into) => disk.ReadAsync(at, into, CancellationToken.None));
-
     async Task<VolumeReply> DownloadAsync(
         string reference, string? since, string path, bool asQcow2, IProgress<double> progress, CancellationToken stop)
     {
         await using var spm = await LeaderAsync();
         var transfer = await spm.BeginDownloadAsync(reference, ids.Next(), since);
+        using var memory = CreateMemory();
+        await using var channel = new TransferChannel(asked, spm, transfer);
         return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
         {
             await using var file = CreateFile(path);
@@ -119,11 +130,11 @@ sealed class RemoteTransfer(
             {
                 var runs = (await spm.ExtentsAsync(transfer.Transfer))
                     .Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero, extent.Same ?? false)).ToList();
-                Task ReadAsync(DiskPiece piece) => spm.GetAsync(transfer, piece);
+                await channel.TryOpenAsync(memory);
+                var source = new DiskReader(transfer.SizeBytes, runs, channel.GetAsync, channel.Buffers);
                 await (asQcow2
-                    ? new DifferenceImage(new Qcow2Writer(file, transfer.SizeBytes) { IsIncrement = since is not null }, runs)
-                        .WriteAsync(ReadAsync, progress, stop)
-                    : WriteRawAsync(file, transfer.SizeBytes, runs, ReadAsync, progress, stop));
+                    ? DiskCopy.ToQcow2FileAsync(source, file, isIncrement: since is not null, progress, stop)
+                    : DiskCopy.ToRawFileAsync(source, file, progress, stop));
                 return await spm.FinishTransferAsync(transfer.Transfer);
             }
             catch (Refusal)
@@ -142,11 +153,17 @@ sealed class RemoteTransfer(
         {
             await using var spm = await LeaderAsync();
             var transfer = await spm.BeginUploadAsync(request with { Volume = request.Volume with { Request = id } });
+            using var memory = CreateMemory();
+            await using var channel = new TransferChannel(asked, spm, transfer);
             return await CancelOnErrorAsync(spm, transfer.Transfer, stop, async () =>
             {
-                await using var sender = new UploadSender(spm, transfer, request.SizeBytes, progress, stop);
                 // R24: a repeated request finds its upload complete.
-                await (transfer.State == "done" ? Task.CompletedTask : send(sender));
+                if (transfer.State != "done")
+                {
+                    await channel.TryOpenAsync(memory);
+                    await using var sender = new UploadSender(channel, request.SizeBytes, progress, stop);
+                    await send(sender);
+                }
                 return await spm.FinishTransferAsync(transfer.Transfer);
             });
         });
@@ -170,21 +187,6 @@ sealed class RemoteTransfer(
         {
             // The validation of the complete image reports this error.
         }
-    }
-
-    static Task WriteRawAsync(
-        Stream file, long sizeBytes, List<DiskRun> runs, PieceStep read, IProgress<double> progress, CancellationToken stop)
-    {
-        file.SetLength(sizeBytes);
-        return CopyPipeline.RunAsync(runs.Where(run => !run.Zero), read, async piece =>
-        {
-            foreach (var (run, data) in piece.WithoutZeros(Qcow2Writer.ClusterBytes).Parts().Where(part => !part.Run.Zero))
-            {
-                file.Position = run.Start;
-                await file.WriteAsync(data, CancellationToken.None);
-            }
-            progress.Report((double)piece.End / sizeBytes);
-        }, stop);
     }
 
     /// <summary>Runs a transfer and cancels its task on any failure, so that the SPM does not keep waiting for this client.</summary>

@@ -4,10 +4,10 @@ using OvirtSpm.Formats.Qcow2;
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Sends the content of one upload, and tracks which ranges have been sent.</summary>
-sealed class UploadSender(NodeClient spm, TransferReply upload, long sizeBytes, IProgress<double> progress, CancellationToken stop)
+sealed class UploadSender(TransferChannel upload, long sizeBytes, IProgress<double> progress, CancellationToken stop)
     : IAsyncDisposable
 {
-    readonly CopyPipeline pipeline = new(stop);
+    readonly CopyPipeline pipeline = new(stop, upload.Buffers);
     readonly Coverage sent = new(sizeBytes);
     long acknowledgedBytes;
 
@@ -35,15 +35,19 @@ sealed class UploadSender(NodeClient spm, TransferReply upload, long sizeBytes, 
         }
         await read(piece);
         // Clusters of zeros are not sent as data, so that they stay unallocated.
-        await spm.PutAsync(upload, piece.WithoutZeros(Qcow2Writer.ClusterBytes));
+        await upload.PutAsync(piece.WithoutZeros(Qcow2Writer.ClusterBytes));
     }, piece =>
     {
         progress.Report((double)(acknowledgedBytes += piece.Runs.Sum(run => run.Length)) / sizeBytes);
         return Task.CompletedTask;
     });
 
-    /// <summary>Waits until the SPM has acknowledged every piece.</summary>
-    public Task CompleteAsync() => pipeline.CompleteAsync();
+    /// <summary>Waits until every piece has been acknowledged, and the upload can be finished.</summary>
+    public async Task CompleteAsync()
+    {
+        await pipeline.CompleteAsync();
+        await upload.CompleteAsync();
+    }
 
     public ValueTask DisposeAsync() => pipeline.DisposeAsync();
 }

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using OvirtSpm.Api.Channels;
 
 namespace OvirtSpm.Api.Http;
 
@@ -99,6 +100,7 @@ static class ApiServer
         AttachmentRoutes.Map(app, node);
         DefinitionRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
+        ChannelRoutes.Map(app, node, new NodeChannels(node, settings.OpenMemory, TimeProvider.System));
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, settings);
         return app;

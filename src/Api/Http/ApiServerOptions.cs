@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using OvirtSpm.Api.Web;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Http;
 
@@ -29,6 +30,9 @@ sealed class ApiServerOptions(
     public string OwnPath { get; init; } = "";
 
     public IDiskService? Disks { get; set; }
+
+    /// <summary>Maps the memory that a local client offers for a transfer; it returns null if that is not possible.</summary>
+    public Func<ChannelRequest, ISharedMemory?> OpenMemory { get; init; } = _ => null;
 
     public IMembers? Members => members;
 

@@ -21,7 +21,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     /// <summary>
     /// Routes for notices between nodes. They are excluded for a local admin too, because earlier releases have no key.
     /// </summary>
-    static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events"];
+    static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events", "/v1/transfers/{transfer}/delegation"];
 
     static readonly TimeSpan Second = TimeSpan.FromSeconds(1), EventInterval = TimeSpan.FromHours(1);
 

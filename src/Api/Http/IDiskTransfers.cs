@@ -25,6 +25,9 @@ interface IDiskTransfers
 
     Download Download(string transfer);
 
+    /// <summary>R55: answers the host that moves the data of an upload or a download.</summary>
+    Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request);
+
     Departure Departure(string transfer);
 
     /// <summary>

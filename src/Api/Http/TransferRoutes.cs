@@ -109,8 +109,7 @@ static class TransferRoutes
         {
             var piece = new DiskPiece(group, buffer.Memory[..(int)DiskPiece.DataBytes(group)]);
             await http.Body.ReadExactlyAsync(piece.Data, gone);
-            await Task.WhenAll(piece.Parts().Select(part => part.Run.Zero
-                ? upload.ZeroAsync(part.Run.Start, part.Run.Length, gone) : upload.WriteAsync(part.Run.Start, part.Bytes, gone)));
+            await upload.WriteAsync(piece, gone);
         }
         return transfers.Get(transfer);
     }

@@ -21,7 +21,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     /// </summary>
     static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>Limits the open transfers. Each needs a server process, and an upload also needs an extent and a slot.</summary>
+    /// <summary>Limits the open transfers. Each keeps the map of its disk in memory, and an upload needs an extent and a slot.</summary>
     const int MaxOpen = 64;
 
     readonly ConcurrentDictionary<string, Upload> uploads = [];
@@ -42,7 +42,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
                 + $"up to {SizeText.Format(DomainLimits.LargestDiskBytes)}, and the volume to create.");
         }
         var (id, pool) = (tasks.Id(request.Volume.Request), leading());
-        var upload = new Upload(request.SizeBytes, IdleLimit, clock);
+        var upload = new Upload(request.SizeBytes, IdleLimit, clock) { Session = $"{Guid.NewGuid()}" };
         subjects.Add(upload, $"{request.SizeBytes} {RequestDigest.Of(request.Volume, null)}");
         return await BeginAsync(
             uploads, id, "upload", request.Volume.Volume, upload, upload.Opened,
@@ -52,7 +52,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     public async Task<TransferReply> BeginDownloadAsync(string reference, string? request, string? since = null)
     {
         var (id, pool) = (tasks.Id(request), leading());
-        var download = new Download(IdleLimit, clock) { Since = since };
+        var download = new Download(IdleLimit, clock) { Since = since, Session = $"{Guid.NewGuid()}" };
         subjects.Add(download, $"{reference}\n{since}");
         return await BeginAsync(downloads, id, "download", reference, download, download.Opened,
             (_, stop) => pool.DownloadVolumeAsync(reference, download, stop));
@@ -133,6 +133,10 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     public Upload Upload(string transfer) => uploads.GetValueOrDefault(transfer) ?? throw Gone(transfer);
 
     public Download Download(string transfer) => downloads.GetValueOrDefault(transfer) ?? throw Gone(transfer);
+
+    public Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request) => uploads.TryGetValue(transfer, out var upload)
+        ? Delegations.AnswerAsync(upload, request, () => tasks.Cancel(transfer))
+        : Delegations.AnswerAsync(Download(transfer), request);
 
     public Departure Departure(string transfer) => departures.GetValueOrDefault(transfer) ?? throw Gone(transfer);
 

@@ -113,6 +113,33 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
         packed.Add((offsetBytes, frame.Length));
     }
 
+    /// <summary>Completes an image whose data clusters the caller has stored itself, instead of passing them to this writer.</summary>
+    /// <param name="stored">Whole clusters, in the order of the disk.</param>
+    /// <param name="endBytes">The end of the stored clusters, which start after the header's.</param>
+    public async Task FinishAsync(IEnumerable<MapExtent> stored, long endBytes, CancellationToken stop)
+    {
+        end = endBytes;
+        foreach (var extent in stored)
+        {
+            for (var at = 0L; at < extent.Length; at += ClusterBytes)
+            {
+                await OpenTableAsync(extent.Start + at, stop);
+                Map(extent.Start + at, Qcow2L2.Copied | (ulong)(extent.Offset!.Value + at));
+            }
+        }
+        await FinishAsync(stop);
+    }
+
+    /// <summary>The size of the header and all tables of an image in which every cluster is allocated.</summary>
+    public static long MetadataBytes(long sizeBytes)
+    {
+        var data = Clusters(sizeBytes);
+        var l2Tables = Pieces(data, TableEntries);
+        var mapping = 1 + l2Tables + Pieces(l2Tables, TableEntries);
+        var (blocks, tables) = RefcountsFor(data + mapping);
+        return (mapping + blocks + tables) * ClusterBytes;
+    }
+
     /// <summary>Writes the remaining metadata and the header, which makes the file a valid image.</summary>
     public async Task FinishAsync(CancellationToken stop)
     {
@@ -148,9 +175,12 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
     }
 
     /// <param name="tail">The number of clusters before the tail.</param>
-    private (long Blocks, long Tables) RefcountClusters(long tail)
+    private (long Blocks, long Tables) RefcountClusters(long tail) => RefcountsFor(tail + Clusters(l1.Length));
+
+    /// <param name="others">The number of clusters that are neither refcount blocks nor the refcount table.</param>
+    private static (long Blocks, long Tables) RefcountsFor(long others)
     {
-        var (others, blocks, tables) = (tail + Clusters(l1.Length), 0L, 0L);
+        var (blocks, tables) = (0L, 0L);
         // Iterate, because the refcount blocks and table need refcounts too.
         while (blocks * CountsPerBlock < others + blocks + tables)
         {

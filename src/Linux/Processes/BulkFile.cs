@@ -9,8 +9,9 @@ sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path,
     Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None, BufferSize = 0, UnixCreateMode = mode,
 })
 {
-    const int WindowBytes = 8 << 20;
+    const int WindowBytes = 8 << 20, O_WRONLY = 1;
 
+    DirectTwin? direct;
     long dirtyBytes;
 
     /// <summary>Starts writing a file back, and drops the pages that are clean. This is advisory, and reports no errors.</summary>
@@ -18,13 +19,20 @@ sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path,
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        RandomAccess.Write(SafeFileHandle, buffer.Span, Position);
+        var uncached = (direct ??= new DirectTwin(SafeFileHandle, O_WRONLY)).For(Position, buffer);
+        RandomAccess.Write(uncached ?? SafeFileHandle, buffer.Span, Position);
         Position += buffer.Length;
-        if ((dirtyBytes += buffer.Length) >= WindowBytes)
+        if (uncached is null && (dirtyBytes += buffer.Length) >= WindowBytes)
         {
             dirtyBytes = 0;
             Evict(SafeFileHandle);
         }
         return ValueTask.CompletedTask;
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        direct?.Dispose();
+        base.Dispose(disposing);
     }
 }

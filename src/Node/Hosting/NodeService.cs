@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Guests;
 using OvirtSpm.Monitor.Guests;
@@ -60,6 +61,8 @@ sealed class NodeService : INodeService
     public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
 
     public IDiskTransfers Transfers => transfers;
+
+    public TransferDelegate? TransferDelegate { get; init; }
 
     public IPoolHistory History => node.History;
 

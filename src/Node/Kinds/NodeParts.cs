@@ -8,6 +8,7 @@ using OvirtSpm.Node.Roles;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Node.Kinds;
 
@@ -40,6 +41,9 @@ sealed record NodeParts(
 /// <param name="Refusals">The extends that were refused to guests; null if the storage needs no extends.</param>
 sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals? Refusals)
 {
+    /// <summary>This host's access to the volumes of a transfer while another host is the SPM.</summary>
+    public required IDelegatedStorage Delegated { get; init; }
+
     /// <summary>Monitors the pool's space while this host is SPM.</summary>
     public SpaceMonitor? Space { get; init; }
 

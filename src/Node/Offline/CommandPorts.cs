@@ -24,13 +24,12 @@ static class CommandPorts
     /// <summary>Imports and exports local files through a pool's nodes.</summary>
     public static RemoteTransfer OpenRemoteTransfer(ConnectNode connect, string url) => new RemoteTransfer(
         connect, url,
-        async (source, stop) => source.Format == DiskFormat.Raw ? new RawFileDisk(source)
-            : await QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
+        (source, stop) => QemuTransfer.OpenAsync(new UnixVolumeServer(), Scratch.Value, source, ThisHost.BootClock, stop),
         async (raw, path, format, progress, stop) =>
         {
             using var source = await ImageSource.OpenAsync(raw, DiskFormat.Raw, ImageFile.Open(raw));
             await QemuTransfer.ConvertAsync(new UnixVolumeServer(), Scratch.Value, source, path, format, progress, stop);
-        }) { CreateFile = path => new BulkFile(path) };
+        }) { CreateFile = path => new BulkFile(path), CreateMemory = SharedMemory.TryCreate };
 
     /// <summary>Measures the space that an image file would need as a volume, with oVirt's extent size.</summary>
     public static async Task<MeasureReply> MeasureAsync(ImageSource source, CancellationToken stop) => SizeRequirement.Of(

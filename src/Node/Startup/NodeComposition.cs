@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
@@ -67,6 +68,9 @@ static class NodeComposition
             self => CreateGuestOperations(common, node, self, hooks))
         {
             Backups = new BackupAges(options.State, controlArea.Uuid, metrics.Meter, ThisHost.BootClock),
+            TransferDelegate = new TransferDelegate(
+                parts.Delegated, new MemberClients(TimeSpan.FromMinutes(1), peers.Members, options.InsecureListen).At,
+                () => membership.Keeper?.Deadline.Holds() == true, ThisHost.BootClock),
         };
         BackgroundLoop[] sleep = sleepWatch is null ? [] : [new("sleep monitoring", sleepWatch.RunAsync)];
         return (node, service, parts,

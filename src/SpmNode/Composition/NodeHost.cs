@@ -131,7 +131,7 @@ static class NodeHost
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
             NodeLog.OpenAudit(), peers?.Others)
         {
-            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
+            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath), OpenMemory = SharedMemory.TryOpen,
             Disks = new DiskService(
                 domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)),
                 () => HostDomains.Read().Nodes),

@@ -19,8 +19,8 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         using var open = work.Space.OpenNew(wanted.Name, path, bytes);
         var target = new ImageLayer(
             wanted.Name, wanted.Format, bytes, [FileSpace.Whole(wanted.Name, bytes)], HasParent: origin is ImageOrigin.On)
-            { IsBlank = origin is not ImageOrigin.On };
-        if (wanted.Format == VolumeFormat.Cow)
+            { IsBlank = origin is not ImageOrigin.On, CapacityBytes = wanted.CapacityBytes };
+        if (wanted.Format == VolumeFormat.Cow && origin is ImageOrigin.On or ImageOrigin.Nothing)
         {
             var parent = origin is ImageOrigin.On { Parent: var below }
                 ? new ParentName(below.Name, below.Slot!.Format, wanted.HasSubclusters(work.Rules)) : null;
@@ -35,13 +35,14 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
                 await imager.Transfer.ImportAsync(file, target, null, work.MayWrite, progress, stop);
                 break;
             case ImageOrigin.Sent { Upload: var upload }:
+                upload.Target = target with { Path = path };
                 await using (var disk = await imager.Transfer.OpenAsync(target, null, work.MayWrite, stop))
                 {
                     await upload.RunAsync(disk, work.MayWrite, progress, stop);
                 }
                 break;
         }
-        // qemu-img convert does not flush, and the contents must be durable before the rename that publishes them.
+        // The contents must be durable before the rename that publishes them.
         await work.Space.FlushAsync(wanted.Name);
     }
 

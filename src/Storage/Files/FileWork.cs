@@ -115,7 +115,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             .Where(host => membership.Keeper?.Hosts.Find(host)?.State is null or HostState.Live or HostState.Unknown or HostState.Unreadable),
     ];
 
-    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume);
+    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume) with { Path = term.Volumes.File(volume.Uuid)?.Path };
 
     public override async Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain)
     {

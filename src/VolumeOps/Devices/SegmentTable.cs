@@ -43,6 +43,10 @@ public sealed class SegmentTable
         Devices = [.. this.segments.Select(segment => segment.Device).Distinct(ReferenceEqualityComparer.Instance).Cast<IDataDevice>()];
     }
 
+    /// <summary>The table of a volume that no guest uses, and that therefore needs no commit's version.</summary>
+    internal static SegmentTable Of(IExtentSpace space, string volume, IEnumerable<SegmentReply> segments) =>
+        new(segments.Select(segment => space.Segment(volume, segment)), 0, 0);
+
     public IReadOnlyList<VolumeSegment> Segments => segments;
 
     public IReadOnlyList<IDataDevice> Devices { get; }

@@ -1,18 +1,24 @@
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Copies a disk with several pieces in flight, so that reads, the network, hashing and writes overlap.</summary>
-/// <remarks>The buffers are reused only within one copy, because a cancelled read may still write to its buffer.</remarks>
-sealed class CopyPipeline(CancellationToken stop) : IAsyncDisposable
+/// <param name="buffers">
+/// <see cref="BufferBytes"/> of memory that suits direct I/O. If it is empty, the pipeline allocates arrays. Those are reused only within
+/// one copy, because a cancelled read may still write to its buffer.
+/// </param>
+sealed class CopyPipeline(CancellationToken stop, Memory<byte> buffers = default) : IAsyncDisposable
 {
+    public const int BufferBytes = Depth * DiskPiece.MaxBytes;
+
     const int Depth = 4;
 
-    readonly Queue<(Task Done, byte[] Buffer)> inFlight = [];
+    readonly Queue<(Task Done, Memory<byte> Buffer)> inFlight = [];
     Task last = Task.CompletedTask;
 
     /// <inheritdoc cref="AddAsync"/>
-    public static async Task RunAsync(IEnumerable<DiskRun> runs, PieceStep concurrent, PieceStep ordered, CancellationToken stop)
+    public static async Task RunAsync(
+        IEnumerable<DiskRun> runs, PieceStep concurrent, PieceStep ordered, CancellationToken stop, Memory<byte> buffers = default)
     {
-        await using var pipeline = new CopyPipeline(stop);
+        await using var pipeline = new CopyPipeline(stop, buffers);
         await pipeline.AddAsync(runs, concurrent, ordered);
         await pipeline.CompleteAsync();
     }
@@ -23,12 +29,12 @@ sealed class CopyPipeline(CancellationToken stop) : IAsyncDisposable
     {
         foreach (var group in DiskPiece.Group(runs))
         {
-            var (oldest, buffer) = inFlight.Count == Depth ? inFlight.Dequeue() : (Task.CompletedTask, []);
+            var (oldest, buffer) = inFlight.Count == Depth ? inFlight.Dequeue() : (Task.CompletedTask, NextBuffer());
             await oldest;
             stop.ThrowIfCancellationRequested();
             var bytes = (int)DiskPiece.DataBytes(group);
             buffer = buffer.Length >= bytes ? buffer : new byte[Math.Clamp(2 * buffer.Length, bytes, DiskPiece.MaxBytes)];
-            inFlight.Enqueue((last = RunAsync(new DiskPiece(group, buffer.AsMemory(0, bytes)), last), buffer));
+            inFlight.Enqueue((last = RunAsync(new DiskPiece(group, buffer[..bytes]), last), buffer));
         }
 
         async Task RunAsync(DiskPiece piece, Task previous)
@@ -38,6 +44,8 @@ sealed class CopyPipeline(CancellationToken stop) : IAsyncDisposable
             await ordered(piece);
         }
     }
+
+    Memory<byte> NextBuffer() => buffers.IsEmpty ? default : buffers.Slice(inFlight.Count * DiskPiece.MaxBytes, DiskPiece.MaxBytes);
 
     /// <summary>Waits for all pieces, and throws the error of the first one that failed.</summary>
     public async Task CompleteAsync()

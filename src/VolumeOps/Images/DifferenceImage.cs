@@ -24,7 +24,8 @@ sealed class DifferenceImage(Qcow2Writer image, IReadOnlyList<DiskRun> runs)
         .SelectMany(run => run.Same ? [] : run.Zero ? Erased(run) : [run]));
 
     /// <param name="read">Reads the disk. Unchanged data is read only from clusters that contain a boundary between runs.</param>
-    public async Task WriteAsync(PieceStep read, IProgress<double> progress, CancellationToken stop)
+    /// <param name="buffers">See <see cref="CopyPipeline"/>.</param>
+    public async Task WriteAsync(PieceStep read, IProgress<double> progress, CancellationToken stop, Memory<byte> buffers = default)
     {
         await CopyPipeline.RunAsync(Changes, read, async piece =>
         {
@@ -34,7 +35,7 @@ sealed class DifferenceImage(Qcow2Writer image, IReadOnlyList<DiskRun> runs)
                     : Compares ? CompareAsync(run.Start, data, stop) : StoreAsync(run.Start, data, stop));
             }
             progress.Report((double)piece.End / image.SizeBytes);
-        }, stop);
+        }, stop, buffers);
         await image.FinishAsync(stop);
         progress.Report(1);
     }

@@ -11,6 +11,12 @@ sealed class Download(TimeSpan idleLimit, TimeProvider clock)
     /// <inheritdoc cref="TransferReply.Version"/>
     public string? Version { get; set; }
 
+    /// <inheritdoc cref="DelegationRequest.Session"/>
+    public string Session { get; init; } = "";
+
+    /// <summary>R55: the volumes, for another host that reads them itself; null if the storage is not shared.</summary>
+    public IReadOnlyList<ImageLayer>? Chain { get; set; }
+
     public Task Opened => session.Opened;
 
     public long SizeBytes { get; private set; }
@@ -22,6 +28,9 @@ sealed class Download(TimeSpan idleLimit, TimeProvider clock)
     }
 
     public void Finish() => session.Finish();
+
+    /// <exception cref="Refusal">The session has ended, so the disk may have changed.</exception>
+    public Task ConfirmAsync() => session.UseAsync(_ => Task.CompletedTask);
 
     public Task ReadAsync(long offsetBytes, Memory<byte> buffer) => session.UseAsync(from => from.ReadAsync(offsetBytes, buffer, CancellationToken.None));
 

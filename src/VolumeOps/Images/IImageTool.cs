@@ -45,7 +45,7 @@ interface IImageTool
     /// <summary>Copies what the first layer reads from the second into the first. No header changes.</summary>
     Task PullAsync(IReadOnlyList<ImageLayer> chain, GrowLayer grow, Func<bool> mayWrite, IProgress<double> progress);
 
-    /// <summary>Copies the chain's guest-visible contents into an empty image.</summary>
+    /// <summary>Writes the chain's guest-visible contents as the image of a new volume.</summary>
     /// <param name="grow">Extends the target when the image outgrows its extents; null if it needs no more.</param>
     Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 

@@ -9,12 +9,12 @@ interface IImageTransfer
     /// <summary>Computes the volume size needed for the source's contents.</summary>
     Task<long> MeasureAsync(ImageSource source, VolumeFormat target, CancellationToken stop);
 
-    /// <summary>Copies the source's guest-visible contents into an empty image.</summary>
+    /// <summary>Writes the source's guest-visible contents as the image of a new volume.</summary>
     /// <param name="grow">Extends the target when the image outgrows its extents; null if it needs no more.</param>
     /// <param name="mayWrite">R13: checked before every write.</param>
     Task ImportAsync(ImageSource source, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);
 
-    /// <summary>Opens an empty image for writing at guest offsets.</summary>
+    /// <summary>Opens a new volume for writing at guest offsets. Nothing is written before the first request.</summary>
     /// <param name="grow">As for <see cref="ImportAsync"/>.</param>
     Task<IRawDisk> OpenAsync(ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, CancellationToken stop);
 

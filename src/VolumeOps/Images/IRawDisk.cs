@@ -11,12 +11,18 @@ interface IRawDisk : IAsyncDisposable
 
     Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop);
 
+    /// <remarks>The reads are not cancelled, because the piece's buffer is reused afterwards.</remarks>
+    Task ReadAsync(DiskPiece piece) => piece.ForDataAsync((at, into) => ReadAsync(at, into, CancellationToken.None));
+
     Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop);
 
     Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop);
 
-    /// <summary>Makes all earlier writes durable in the image, even if the tool is killed afterwards.</summary>
+    /// <summary>Flushes the data that has been written to the storage.</summary>
     Task FlushAsync(CancellationToken stop);
+
+    /// <summary>Makes a new image valid and durable. No request may be in flight, and none may follow.</summary>
+    Task CompleteAsync(CancellationToken stop) => FlushAsync(stop);
 
     /// <summary>Maps the whole disk as ordered, contiguous runs.</summary>
     Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop);

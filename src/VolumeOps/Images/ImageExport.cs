@@ -27,7 +27,8 @@ sealed class ImageExport(ImageWork work, IVolumeImager imager, GrowthPolicy poli
     /// <summary>Serves the download until the client finishes it or the session times out.</summary>
     public Task<VolumeReply> DownloadAsync(string reference, Download download, Func<VolumeInfo, VolumeReply> describe, CancellationToken stop) => download.Since is not null ? throw WholeOnly : OnChainAsync(reference, async chain =>
     {
-        await using var disk = await imager.Transfer.OpenAsync([.. chain.Select(work.Layer)], stop);
+        download.Chain = [.. chain.Select(work.Layer)];
+        await using var disk = await imager.Transfer.OpenAsync(download.Chain, stop);
         download.Version = await VersionAsync([.. chain.Select(layer => work.Find(layer.Name))]);
         await download.RunAsync(disk, disk.SizeBytes, work.MayWrite, stop);
         return describe(chain[0]);

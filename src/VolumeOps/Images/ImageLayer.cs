@@ -13,4 +13,19 @@ sealed record ImageLayer(string Volume, VolumeFormat Format, long SizeBytes, IRe
 
     /// <summary>For a new volume: whatever has not been written reads as zeros. This is never true of a raw volume on a LUN.</summary>
     public bool IsBlank { get; init; }
+
+    /// <summary>For a new qcow2 volume: the virtual size of the image that is to be written.</summary>
+    public long CapacityBytes { get; init; }
+
+    /// <summary>In a file domain: the volume's file, relative to the domain's directory.</summary>
+    public string? Path { get; init; }
+
+    /// <returns>A layer without segments.</returns>
+    public static ImageLayer Of(DelegatedLayer layer) =>
+        new(layer.Volume, layer.IsRaw ? VolumeFormat.Raw : VolumeFormat.Cow, layer.SizeBytes, [], layer.HasParent)
+        {
+            IsBlank = layer.IsBlank, CapacityBytes = layer.CapacityBytes, Path = layer.Path,
+        };
+
+    public DelegatedLayer Describe() => new(Volume, Format == VolumeFormat.Raw, SizeBytes, HasParent, IsBlank, CapacityBytes, Path);
 }

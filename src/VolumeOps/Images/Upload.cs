@@ -7,7 +7,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// Writes are limited to the declared size. An interrupted upload can be resumed while its session lasts. After that, its volume is rolled
 /// back like any unfinished creation.
 /// </remarks>
-sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
+sealed partial class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
 {
     const int ShownGaps = 16;
 
@@ -26,7 +26,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         {
             lock (gate)
             {
-                return (coverage.CoveredBytes, coverage.Missing(ShownGaps));
+                return (Math.Max(coverage.CoveredBytes, delegatedBytes), coverage.Missing(ShownGaps));
             }
         }
     }
@@ -37,9 +37,24 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     public async Task RunAsync(IRawDisk target, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         reporter = progress;
-        await session.RunAsync(target, mayWrite, stop);
-        await target.FlushAsync(stop);
+        try
+        {
+            await session.RunAsync(target, mayWrite, stop);
+        }
+        catch when (writer is not null)
+        {
+            await AwaitReleaseAsync();
+            throw;
+        }
+        if (writer is null)
+        {
+            await target.CompleteAsync(stop);
+        }
     }
+
+    /// <summary>Writes the data and zero runs of a piece. Even after a failure, it returns only when none is in flight.</summary>
+    public Task WriteAsync(DiskPiece piece, CancellationToken stop) => Task.WhenAll(piece.Parts().Select(async part =>
+        await (part.Run.Zero ? ZeroAsync(part.Run.Start, part.Run.Length, stop) : WriteAsync(part.Run.Start, part.Bytes, stop))));
 
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         ChangeAsync(offsetBytes, data.Length, to =>
@@ -84,7 +99,7 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
     public void Finish() => session.Finish(() =>
     {
         var (received, missing) = Progress;
-        if (received < sizeBytes)
+        if (missing is not [])
         {
             throw Refusal.Conflict(
                 $"{sizeBytes - received} of the declared {sizeBytes} bytes have not been received: " +
@@ -100,6 +115,11 @@ sealed class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clock)
         {
             lock (gate)
             {
+                if (writer is not null)
+                {
+                    throw IsDelegated();
+                }
+                hasOwnWrites = true;
                 // Until the write succeeds, the range's contents are unknown, even if it was received before.
                 coverage.Remove(offsetBytes, lengthBytes);
             }

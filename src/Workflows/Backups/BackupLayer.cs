@@ -1,22 +1,16 @@
 using System.Buffers;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>One qcow2 file of a backup chain, with its allocation map.</summary>
-sealed class BackupLayer(string name, IImageFile file)
+/// <summary>One qcow2 file of a backup chain, whose clusters may be compressed with zstd.</summary>
+sealed class BackupLayer(string name, IImageFile file) : MappedLayer(file)
 {
     const int Cluster = Qcow2Writer.ClusterBytes;
 
-    static readonly Comparer<MapExtent> ByStart = Comparer<MapExtent>.Create((one, other) => one.Start.CompareTo(other.Start));
-
-    /// <summary>The offset of a compressed extent is the index of its first entry in <see cref="frames"/>.</summary>
-    readonly List<MapExtent> map = [];
+    /// <summary>In the map, the offset of a compressed extent is the index of its first entry here.</summary>
     readonly List<(long Offset, int Length)> frames = [];
-
-    public IImageFile File { get; set; } = file;
-
-    public long SizeBytes { get; private set; }
 
     public async Task LoadAsync()
     {
@@ -26,7 +20,7 @@ sealed class BackupLayer(string name, IImageFile file)
             SizeBytes = image.Header.VirtualSizeBytes;
             await foreach (var extent in Qcow2Map.ReadAsync(image, (offset, length) => frames.Add((offset, (int)length))))
             {
-                map.Add(extent.Kind == MapKind.Compressed ? extent with { Offset = next } : extent);
+                Map.Add(extent.Kind == MapKind.Compressed ? extent with { Offset = next } : extent);
                 next += extent.Kind == MapKind.Compressed ? image.Header.ClustersOf(extent.Length) : 0;
             }
             if (frames is [])
@@ -45,19 +39,12 @@ sealed class BackupLayer(string name, IImageFile file)
         }
     }
 
-    public MapExtent ExtentAt(long offsetBytes)
-    {
-        var index = map.BinarySearch(new MapExtent(offsetBytes, 0, default, null), ByStart);
-        return map[index < 0 ? ~index - 1 : index];
-    }
-
-    /// <summary>Reads from within one extent that has data.</summary>
-    public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
+    public override async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
         var extent = ExtentAt(offsetBytes);
         if (extent.Kind == MapKind.Data)
         {
-            await File.ReadAsync(extent.Offset!.Value + offsetBytes - extent.Start, buffer);
+            await base.ReadAsync(offsetBytes, buffer);
             return;
         }
         // An L2 entry can describe a frame of up to two clusters.

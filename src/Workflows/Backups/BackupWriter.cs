@@ -5,8 +5,10 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary>A disk to back up.</summary>
 /// <param name="Former">The backup that an increment is based on, if it is available.</param>
 /// <param name="Compares">No dirty bitmap is available, so the changes are found by comparing the data.</param>
+/// <param name="Buffers">See <see cref="CopyPipeline"/>.</param>
 sealed record BackupSource(
-    long SizeBytes, IReadOnlyList<DiskRun> Runs, PieceStep Read, bool IsIncrement, IImageFile? Former = null, bool Compares = false);
+    long SizeBytes, IReadOnlyList<DiskRun> Runs, PieceStep Read, bool IsIncrement, IImageFile? Former = null, bool Compares = false,
+    Memory<byte> Buffers = default);
 
 /// <param name="ReadBytes">The bytes that were read from the disk.</param>
 sealed record WrittenBackup(long ReadBytes, string Sha256);
@@ -38,7 +40,7 @@ sealed record BackupWriter(bool Compresses = false, long BytesPerSecond = 0)
             {
                 image.Expect(copy.Changes.Select(run => (run.Start, run.Length, run.Zero)));
             }
-            await copy.WriteAsync(ReadAsync, progress, stop);
+            await copy.WriteAsync(ReadAsync, progress, stop, disk.Buffers);
             file.Flush(flushToDisk: true);
             hash = image.Sha256;
         }

@@ -34,6 +34,8 @@ sealed class ScriptedDisks : IDiskTransfers
     /// <summary>No task is a mover's.</summary>
     public void RequireOwn(string task, string mover) => throw new Refusal(RefusalCode.Denied, $"'{mover}' did not begin {task}.");
 
+    public Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request) => throw new NotSupportedException();
+
     public Departure Departure(string transfer) => throw Refusal.NotFound("no such departure");
 
     public TransferReply Get(string transfer) => new(

@@ -87,7 +87,7 @@ static class VolumeGroupParts
         {
             Space = space, Background = [new("path monitoring", paths.RunAsync), new("metadata archive", metadata.RunAsync)],
             WarmUpCommit = CommitWarmup.RunAsync, MustRestart = devices.Replaced,
-            DataPath = dataPath.Describe(),
+            DataPath = dataPath.Describe(), Delegated = new DelegatedLun(domain, maps, () => membership.Generation, imager),
             Guard = () => GuardHolds(options, domain, activator, log),
         };
     }

@@ -246,6 +246,7 @@ sealed class VolumeCreation(
 
     async Task FillAsync(VolumeSpec wanted, ImageOrigin origin, IReadOnlyList<SegmentReply> segments, Filling filling)
     {
+        GrowLayer? grow = wanted.Format == VolumeFormat.Cow ? bytes => GrowAsync(wanted, bytes) : null;
         switch (origin, wanted.Format)
         {
             case (ImageOrigin.On { Parent: var parent }, _):
@@ -254,20 +255,20 @@ sealed class VolumeCreation(
                 break;
             case (ImageOrigin.CopyOf { Chain: var chain }, _):
                 var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);
-                await FillAndGrowAsync(wanted, copy, (into, grow) =>
-                    imager.Content.CopyAsync([.. chain.Select(work.Layer)], into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                await imager.Content.CopyAsync(
+                    [.. chain.Select(work.Layer)], copy, grow, term.Fence.MayWrite, filling.Progress, filling.Stop);
                 break;
             case (ImageOrigin.FileOf { Source: var file }, _):
                 var target = await TargetAsync(wanted, segments, file.VirtualSizeBytes);
-                await FillAndGrowAsync(wanted, target,
-                    (into, grow) => imager.Transfer.ImportAsync(file, into, grow, term.Fence.MayWrite, filling.Progress, filling.Stop));
+                await imager.Transfer.ImportAsync(file, target, grow, term.Fence.MayWrite, filling.Progress, filling.Stop);
                 break;
             case (ImageOrigin.Sent { Upload: var upload }, _):
-                await FillAndGrowAsync(wanted, await TargetAsync(wanted, segments, upload.SizeBytes), async (into, grow) =>
+                var empty = await TargetAsync(wanted, segments, upload.SizeBytes);
+                (upload.Target, upload.Grow) = (empty, grow);
+                await using (var disk = await imager.Transfer.OpenAsync(empty, grow, term.Fence.MayWrite, filling.Stop))
                 {
-                    await using var disk = await imager.Transfer.OpenAsync(into, grow, term.Fence.MayWrite, filling.Stop);
                     await upload.RunAsync(disk, term.Fence.MayWrite, filling.Progress, filling.Stop);
-                });
+                }
                 break;
             case (ImageOrigin.Arrival arrival, _):
                 await arrival.Fill(segments, filling.Stop);
@@ -291,46 +292,17 @@ sealed class VolumeCreation(
     {
         if (wanted.Format == VolumeFormat.Cow)
         {
-            await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite);
-            return new ImageLayer(wanted.Name, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, HasParent: false)
-                { IsBlank = true };
+            var limit = wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes);
+            return new ImageLayer(wanted.Name, VolumeFormat.Cow, limit, segments, HasParent: false)
+            {
+                IsBlank = true, CapacityBytes = wanted.CapacityBytes,
+            };
         }
         await imager.ZeroAsync(VolumeExtension.SkipBytes(segments, sourceBytes / ZeroUnit * ZeroUnit), term.Fence.MayWrite);
         return new ImageLayer(wanted.Name, VolumeFormat.Raw, wanted.CapacityBytes, segments, HasParent: false);
     }
 
-    /// <summary>Fills the volume. A thin volume is extended on demand, because its final size is not known in advance.</summary>
-    async Task FillAndGrowAsync(VolumeSpec wanted, ImageLayer empty, Func<ImageLayer, GrowLayer?, Task> fill)
-    {
-        if (wanted.Format == VolumeFormat.Raw)
-        {
-            await fill(empty, null);
-            return;
-        }
-        Refusal? refused = null;
-        try
-        {
-            await fill(empty with { SizeBytes = wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes) }, async bytes =>
-            {
-                try
-                {
-                    refused = null;
-                    return await GrowAsync(wanted, bytes);
-                }
-                catch (Refusal why)
-                {
-                    refused = why;
-                    throw;
-                }
-            });
-        }
-        catch (Refusal) when (refused is not null)
-        {
-            // Report the reason for the failed extend; the image tool sees only a write error.
-            throw refused;
-        }
-    }
-
+    /// <summary>A thin volume is extended on demand while it is filled, because its final size is not known in advance.</summary>
     async Task<IReadOnlyList<SegmentReply>> GrowAsync(VolumeSpec wanted, long bytes)
     {
         var extents = CowSizes.RoundUp(bytes, term.Volumes.Group.ExtentSizeBytes) / term.Volumes.Group.ExtentSizeBytes;

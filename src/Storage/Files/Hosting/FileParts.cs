@@ -36,9 +36,14 @@ static class FileParts
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var counters = Counters(node);
         var volumes = new FileHost(
-            domain, membership, uses, activator, guests, files => new QemuImager(files, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock),
+            domain, membership, uses, activator, guests, ImagerOf,
             new FileTakeover(domain, ThisHost.BootClock, counters, space.Observe), ThisHost.BootClock, ThisHost.Choice, counters, log);
-        return new KindParts(volumes, guests, refusals) { Space = space, PathOf = PathsIn(domain.Path) };
+        return new KindParts(volumes, guests, refusals)
+        {
+            Space = space, PathOf = PathsIn(domain.Path), Delegated = new DelegatedShare(domain, ImagerOf),
+        };
+
+        IVolumeImager ImagerOf(IExtentSpace files) => new QemuImager(files, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
     }
 
     public static Func<VolumeReply, Task<string?>> PathsIn(string directory) =>

@@ -1,0 +1,105 @@
+using System.Collections.Concurrent;
+using OvirtSpm.VolumeOps.Copies;
+
+namespace OvirtSpm.Api.Channels;
+
+/// <summary>The channels of a node. Each moves the data of one transfer between the storage and the memory of a local command.</summary>
+/// <remarks>A request names only the ranges and their place in that memory, so the data crosses no socket and is never copied.</remarks>
+/// <param name="openMemory">Maps a client's memory; it returns null if that is not possible.</param>
+sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?> openMemory, TimeProvider clock)
+{
+    const int MaxOpen = 64;
+
+    static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
+
+    readonly ConcurrentDictionary<string, Channel> open = [];
+
+    /// <exception cref="Refusal">The client must send the data over HTTP instead.</exception>
+    public async Task<ChannelReply> OpenAsync(string transfer, ChannelRequest request)
+    {
+        if (open.Count >= MaxOpen || openMemory(request) is not { } memory)
+        {
+            throw Refusal.Conflict("this node cannot share memory with the client. Use the transfer's 'content' route.");
+        }
+        try
+        {
+            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", IdleLimit, clock));
+            var id = $"{Guid.NewGuid()}";
+            open[id] = channel;
+            channel.Running = RunAsync(id, channel);
+            return new ChannelReply(id);
+        }
+        catch
+        {
+            memory.Dispose();
+            throw;
+        }
+    }
+
+    /// <param name="offset">Where the data of the ranges starts in the shared memory.</param>
+    public Task TransferAsync(string id, string ranges, int offset)
+    {
+        var channel = Find(id);
+        return channel.Session.UseAsync(disk =>
+        {
+            var (runs, memory) = (RangeList.Parse(ranges, disk.SizeBytes), channel.Memory.Memory);
+            var bytes = DiskPiece.DataBytes(runs);
+            if (offset < 0 || bytes > Math.Min(DiskPiece.MaxBytes, memory.Length - offset))
+            {
+                throw Refusal.Invalid($"{bytes} bytes at {offset} do not fit into one buffer of the shared memory.");
+            }
+            return disk.TransferAsync(new DiskPiece(runs, memory.Slice(offset, (int)bytes)));
+        });
+    }
+
+    public Task CompleteAsync(string id) => Find(id).Session.UseAsync(disk => disk.CompleteAsync());
+
+    /// <summary>Returns when the channel has released its volume. An upload that this host has not completed is rolled back.</summary>
+    public async Task CloseAsync(string id)
+    {
+        if (open.TryGetValue(id, out var channel))
+        {
+            await channel.Closing.CancelAsync();
+            await channel.Running;
+        }
+    }
+
+    public Task CloseAllAsync() => Task.WhenAll(open.Keys.Select(CloseAsync));
+
+    async Task<IChannelDisk> OpenDiskAsync(string transfer)
+    {
+        if (await node.RedirectToLeaderAsync() is not { } spm)
+        {
+            return new SpmDisk(node.Transfers, node.Transfers.Get(transfer));
+        }
+        return await (node.TransferDelegate ?? throw Refusal.Conflict("only the SPM can move this data.")).OpenAsync(spm, transfer);
+    }
+
+    async Task RunAsync(string id, Channel channel)
+    {
+        try
+        {
+            await channel.Session.RunAsync(channel.Disk, () => channel.Memory.IsInUse, channel.Closing.Token);
+        }
+        catch (Exception ended) when (ended is Refusal or OperationCanceledException)
+        {
+            // The client has closed the channel, has exited, or is idle.
+        }
+        finally
+        {
+            await channel.Disk.DisposeAsync();
+            channel.Memory.Dispose();
+            open.TryRemove(id, out _);
+        }
+    }
+
+    Channel Find(string id) => open.GetValueOrDefault(id) ?? throw Refusal.Unavailable(
+        "this host's node has closed the transfer, because it was restarted or the command was idle for too long. Start again.");
+
+    sealed record Channel(IChannelDisk Disk, ISharedMemory Memory, DiskSession<IChannelDisk> Session)
+    {
+        public CancellationTokenSource Closing { get; } = new();
+
+        public Task Running { get; set; } = Task.CompletedTask;
+    }
+}

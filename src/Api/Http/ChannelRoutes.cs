@@ -1,0 +1,34 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using OvirtSpm.Api.Channels;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The routes of <see cref="NodeChannels"/>, which are never forwarded, and the SPM's part in a delegated transfer.</summary>
+static class ChannelRoutes
+{
+    /// <summary>A channel whose storage hangs must not keep the node from stopping. Its map entry then stays.</summary>
+    static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
+
+    public static void Map(WebApplication app, INodeService node, NodeChannels channels)
+    {
+        app.Lifetime.ApplicationStopping.Register(() => channels.CloseAllAsync().Wait(StopLimit));
+        app.MapPost("/v1/transfers/{transfer}/channels", Role.Operator, "open a channel for transfer {transfer}",
+            (string transfer, ChannelRequest request, HttpContext http) => AsData(http).OpenAsync(transfer, request));
+        app.MapPost("/v1/channels/{channel}/content", Role.Operator, "use channel {channel}",
+            (string channel, string ranges, int offset, HttpContext http) => AsData(http).TransferAsync(channel, ranges, offset));
+        app.MapPost("/v1/channels/{channel}/finish", Role.Operator, "finish channel {channel}",
+            (string channel, HttpContext http) => AsData(http).CompleteAsync(channel));
+        app.MapDelete("/v1/channels/{channel}", Role.Operator, "close channel {channel}",
+            (string channel, HttpContext http) => AsData(http).CloseAsync(channel));
+        app.MapPost("/v1/transfers/{transfer}/delegation", Role.Member, "move the data of transfer {transfer}",
+            (string transfer, DelegationRequest request) => node.Transfers.DelegateAsync(transfer, request));
+
+        // Like the writes of disk data, these requests are part of a transfer whose start and end the audit log has.
+        NodeChannels AsData(HttpContext http)
+        {
+            Audit.Suppress(http);
+            return channels;
+        }
+    }
+}

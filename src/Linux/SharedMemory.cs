@@ -1,0 +1,108 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Microsoft.Win32.SafeHandles;
+using OvirtSpm.VolumeOps.Copies;
+using OvirtSpm.VolumeOps.Images;
+
+namespace OvirtSpm.Linux;
+
+/// <summary>A memfd that a command creates, and that the node opens through <c>/proc</c>. Both use it for direct I/O.</summary>
+/// <remarks>
+/// The node can open any process's descriptors. It therefore accepts only a memfd whose name contains the client's secret, which other
+/// users cannot read. The seal keeps the client from truncating the memory, which would end the node with SIGBUS.
+/// </remarks>
+sealed unsafe partial class SharedMemory : ISharedMemory
+{
+    const int Bytes = CopyPipeline.BufferBytes, SecretDigits = 32;
+    const uint MFD_CLOEXEC = 1, MFD_ALLOW_SEALING = 2;
+    const int F_ADD_SEALS = 1033, F_GET_SEALS = 1034, F_SEAL_SHRINK = 2, PROT_READ_WRITE = 3, MAP_SHARED = 1;
+    const long TMPFS_MAGIC = 0x01021994;
+
+    readonly SafeFileHandle file;
+    readonly AlignedBuffer buffer;
+
+    SharedMemory(SafeFileHandle file, byte* start, ChannelRequest address)
+    {
+        (this.file, Address) = (file, address);
+        buffer = AlignedBuffer.OfMapping(start, Bytes);
+    }
+
+    public Memory<byte> Memory => buffer.Memory;
+
+    public ChannelRequest Address { get; }
+
+    public bool IsInUse => HasSecret(PathOf(Address), Address.Secret);
+
+    /// <returns>Null if the kernel does not allow it.</returns>
+    public static ISharedMemory? TryCreate()
+    {
+        var secret = RandomNumberGenerator.GetHexString(SecretDigits);
+        var descriptor = memfd_create($"spm-{secret}", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+        if (descriptor < 0)
+        {
+            return null;
+        }
+        // A failure of either call shows in the checks before the memory is mapped.
+        _ = Libc.ftruncate(descriptor, Bytes);
+        _ = Libc.fcntl(descriptor, F_ADD_SEALS, F_SEAL_SHRINK);
+        return TryMap(descriptor, new ChannelRequest(Environment.ProcessId, descriptor, secret));
+    }
+
+    /// <returns>Null unless the address names such a memory of a process that this one can see.</returns>
+    public static ISharedMemory? TryOpen(ChannelRequest address)
+    {
+        // O_PATH opens nothing yet, and keeps the descriptor from being replaced between the check and the use.
+        var found = address.Secret is { Length: SecretDigits } ? Libc.open(PathOf(address), Libc.O_PATH | Libc.O_CLOEXEC, 0) : -1;
+        if (found < 0)
+        {
+            return null;
+        }
+        using var pinned = new SafeFileHandle(found, ownsHandle: true);
+        var path = $"/proc/self/fd/{found}";
+        if (!HasSecret(path, address.Secret))
+        {
+            return null;
+        }
+        var descriptor = Libc.open(path, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
+        return descriptor < 0 ? null : TryMap(descriptor, address);
+    }
+
+    public void Dispose()
+    {
+        ((IDisposable)buffer).Dispose();
+        file.Dispose();
+    }
+
+    /// <summary>Takes ownership of the descriptor.</summary>
+    static SharedMemory? TryMap(int descriptor, ChannelRequest address)
+    {
+        var file = new SafeFileHandle(descriptor, ownsHandle: true);
+        var isSealed = Libc.fcntl(descriptor, F_GET_SEALS, 0) is >= 0 and var seals && (seals & F_SEAL_SHRINK) != 0;
+        // A memfd of huge pages can raise SIGBUS even if it is sealed.
+        var isSafe = isSealed && FileSystemType.Of(descriptor) == TMPFS_MAGIC && RandomAccess.GetLength(file) == Bytes;
+        var start = isSafe ? Libc.mmap(null, Bytes, PROT_READ_WRITE, MAP_SHARED, descriptor, 0) : -1;
+        if (start == -1)
+        {
+            file.Dispose();
+            return null;
+        }
+        return new SharedMemory(file, (byte*)start, address);
+    }
+
+    static string PathOf(ChannelRequest address) => $"/proc/{address.Process}/fd/{address.Descriptor}";
+
+    static bool HasSecret(string link, string secret)
+    {
+        try
+        {
+            return new FileInfo(link).LinkTarget == $"/memfd:spm-{secret} (deleted)";
+        }
+        catch (Exception hidden) when (hidden is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int memfd_create(string name, uint flags);
+}
