@@ -2,11 +2,13 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
+using OvirtSpm.Linux;
 using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Workflows.Tests;
@@ -40,13 +42,18 @@ sealed class TestNode : INodeService
         Url = $"http://{listener.LocalEndPoint}";
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])),
+            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])), OpenMemory = SharedMemory.TryOpen,
         });
     }
 
     public string Url { get; }
 
     public string HostName { get; set; } = Name;
+
+    /// <summary>Makes this node follow another one, for the requests that only the SPM serves.</summary>
+    public string? SpmUrl { get; set; }
+
+    public TransferDelegate? TransferDelegate { get; set; }
 
     public TestTerm Term { get; private set; } = null!;
 
@@ -158,7 +165,7 @@ sealed class TestNode : INodeService
 
     public IReadOnlyList<GuestReply> Guests() => Watched;
 
-    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult<string?>(null);
+    public Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null) => Task.FromResult(SpmUrl);
 
     public EventNoticeReply Take(EventNotice notice) => throw new NotSupportedException();
 

@@ -16,11 +16,12 @@ static class ChannelRoutes
         app.MapPost("/v1/transfers/{transfer}/channels", Role.Operator, "open a channel for transfer {transfer}",
             (string transfer, ChannelRequest request, HttpContext http) => AsData(http).OpenAsync(transfer, request));
         app.MapPost("/v1/channels/{channel}/content", Role.Operator, "use channel {channel}",
-            (string channel, string ranges, int offset, HttpContext http) => AsData(http).TransferAsync(channel, ranges, offset));
+            (string channel, string ranges, int offset, HttpContext http) =>
+                AnswerAsync(channel, AsData(http).TransferAsync(channel, ranges, offset)));
         app.MapPost("/v1/channels/{channel}/finish", Role.Operator, "finish channel {channel}",
-            (string channel, HttpContext http) => AsData(http).CompleteAsync(channel));
+            (string channel, HttpContext http) => AnswerAsync(channel, AsData(http).CompleteAsync(channel)));
         app.MapDelete("/v1/channels/{channel}", Role.Operator, "close channel {channel}",
-            (string channel, HttpContext http) => AsData(http).CloseAsync(channel));
+            (string channel, HttpContext http) => AnswerAsync(channel, AsData(http).CloseAsync(channel)));
         app.MapPost("/v1/transfers/{transfer}/delegation", Role.Member, "move the data of transfer {transfer}",
             (string transfer, DelegationRequest request) => node.Transfers.DelegateAsync(transfer, request));
 
@@ -30,5 +31,11 @@ static class ChannelRoutes
             Audit.Suppress(http);
             return channels;
         }
+    }
+
+    static async Task<ChannelReply> AnswerAsync(string channel, Task work)
+    {
+        await work;
+        return new ChannelReply(channel);
     }
 }

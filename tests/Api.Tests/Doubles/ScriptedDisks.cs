@@ -34,7 +34,8 @@ sealed class ScriptedDisks : IDiskTransfers
     /// <summary>No task is a mover's.</summary>
     public void RequireOwn(string task, string mover) => throw new Refusal(RefusalCode.Denied, $"'{mover}' did not begin {task}.");
 
-    public Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request) => throw new NotSupportedException();
+    public Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request) =>
+        throw Refusal.Conflict("only the SPM can move the data of this transfer.");
 
     public Departure Departure(string transfer) => throw Refusal.NotFound("no such departure");
 

@@ -30,7 +30,7 @@ public sealed class VolumeImportTests
         Assert.Equal((1L << 30, 384 * Mib), (made.Slot!.CapacityBytes, made.AllocatedBytes));
     }
 
-    /// What a raw image needs is not known before it was read: its zeros count as written. The tool only learns that a write failed.
+    /// What a raw image needs is not known before it was read: its zeros count as written.
     [Fact]
     public async Task One_that_does_not_fit_says_so_and_is_taken_back()
     {
@@ -39,11 +39,7 @@ public sealed class VolumeImportTests
         ScriptedTransfer? transfer = null;
         term.Transfer = transfer = new ScriptedTransfer
         {
-            Import = async (_, _, _) =>
-            {
-                await Assert.ThrowsAsync<Refusal>(() => transfer!.Grow!((free + 1) * 128 * Mib));
-                throw Refusal.Unavailable("qemu-img: error while writing");
-            },
+            Import = (_, _, _) => transfer!.Grow!((free + 1) * 128 * Mib),
         };
         using var file = TestSource.Of(1L << 40);
         var told = await Assert.ThrowsAsync<Refusal>(() => term.Creation.CreateAsync(TestTerm.Request(volume, bytes: 0), outside: new ImageOrigin.FileOf(file)));

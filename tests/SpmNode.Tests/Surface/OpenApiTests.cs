@@ -13,7 +13,11 @@ public sealed class OpenApiTests : IAsyncLifetime
     const string Name = "src/Api/openapi.json";
 
     /// <summary>What a node in a script has not got.</summary>
-    static readonly string[] refused = ["getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent"];
+    static readonly string[] refused =
+    [
+        "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
+        "postChannelFinish", "postTransferDelegation",
+    ];
 
     readonly CancellationTokenSource ended = new();
     readonly ScriptedDisks disks = new();

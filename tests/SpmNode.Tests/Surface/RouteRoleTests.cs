@@ -81,6 +81,10 @@ public sealed class RouteRoleTests
         Operator HEAD /v1/transfers/{transfer}/content
         Operator PUT /v1/transfers/{transfer}/content
         Operator PATCH /v1/transfers/{transfer}/content
+        Operator POST /v1/transfers/{transfer}/channels
+        Operator POST /v1/channels/{channel}/content
+        Operator POST /v1/channels/{channel}/finish
+        Operator DELETE /v1/channels/{channel}
         Operator POST /v1/guest-tasks
         Operator GET /v1/backup-locations
         Operator POST /v1/backup-locations
@@ -104,6 +108,7 @@ public sealed class RouteRoleTests
         Member POST /v1/events
         Member GET /v1/authority/key
         Operator POST /v1/requests
+        Member POST /v1/transfers/{transfer}/delegation
         Member POST /v1/live-steps
         Member POST /v1/peer-steps
         Admin POST /v1/hosts/{host}/wishes
