@@ -27,7 +27,7 @@ public partial class ArchitectureTests
         "src/Storage/Block/Activation/Mapped/", "src/Storage/Block/Hosting/", "src/Storage/Block/Kernel/", "src/Storage/Block/Setup/",
         "src/Storage/Files/DirectoryKind.cs", "src/Storage/Files/Hosting/", "src/Storage/Files/Kernel/", "src/Storage/Local/Hosting/",
         "src/Storage/Local/Kernel/", "src/Storage/Btrfs/", "src/Storage/LvmThin/",
-        "src/Workflows/Backups/", "src/Workflows/Imports/",
+        "src/Workflows/Backups/", "src/Workflows/Imports/", "src/Qemu/",
     ];
 
     /// The messages between hosts and the event log; everything else reaches them through a port.
@@ -84,7 +84,7 @@ public partial class ArchitectureTests
 
     /// <param name="folders">From the bottom up.</param>
     [Theory]
-    [InlineData("Api", "Web Http Client Tasks")]
+    [InlineData("Api", "Web Http Client Tasks Channels")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
     [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts")]

@@ -34,7 +34,7 @@ sealed class TestNode : INodeService
     /// <summary>The default of 2 s would judge the machine's speed.</summary>
     static TestNode() => Environment.SetEnvironmentVariable("SPM_DOMAIN_TIMEOUT", $"{Hang.Limit.TotalSeconds:0}");
 
-    TestNode(Guid domain, MemoryLun empty)
+    TestNode(Guid domain, MemoryLun empty, TransferDelegate? onOtherHost)
     {
         (this.domain, this.empty) = (domain, empty);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
@@ -42,7 +42,8 @@ sealed class TestNode : INodeService
         Url = $"http://{listener.LocalEndPoint}";
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])), OpenMemory = SharedMemory.TryOpen,
+            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])),
+            Channels = new NodeChannels(this, onOtherHost, SharedMemory.TryOpen, TimeProvider.System),
         });
     }
 
@@ -52,8 +53,6 @@ sealed class TestNode : INodeService
 
     /// <summary>Makes this node follow another one, for the requests that only the SPM serves.</summary>
     public string? SpmUrl { get; set; }
-
-    public TransferDelegate? TransferDelegate { get; set; }
 
     public TestTerm Term { get; private set; } = null!;
 
@@ -88,10 +87,10 @@ sealed class TestNode : INodeService
     public IPoolHistory History => NoHistory.Instance;
 
     /// <param name="number">Distinguishes the domains of one test.</param>
-    public static async Task<TestNode> StartAsync(int number = 1)
+    public static async Task<TestNode> StartAsync(int number = 1, TransferDelegate? onOtherHost = null)
     {
         var domain = new Guid(number, 0x1111, 0x2222, [0x33, 0x33, 4, 4, 4, 4, 4, 4]);
-        var node = new TestNode(domain, await formatted.GetOrAdd(domain, _ => TestDomain.LunAsync(domain, ExtentBytes)));
+        var node = new TestNode(domain, await formatted.GetOrAdd(domain, _ => TestDomain.LunAsync(domain, ExtentBytes)), onOtherHost);
         await node.ResetAsync();
         await node.server.StartAsync();
         return node;

@@ -3,10 +3,11 @@ using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Channels;
 
-/// <summary>The channels of a node. Each moves the data of one transfer between the storage and the memory of a local command.</summary>
-/// <remarks>A request names only the ranges and their place in that memory, so the data crosses no socket and is never copied.</remarks>
+/// <summary>A request names only the ranges and their place in the shared memory, so the data crosses no socket.</summary>
+/// <param name="onOtherHost">Serves the transfers while another host is the SPM; null on local storage.</param>
 /// <param name="openMemory">Maps a client's memory; it returns null if that is not possible.</param>
-sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?> openMemory, TimeProvider clock)
+sealed class NodeChannels(
+    INodeService node, TransferDelegate? onOtherHost, Func<ChannelRequest, ISharedMemory?> openMemory, TimeProvider clock) : IChannels
 {
     const int MaxOpen = 64;
 
@@ -14,7 +15,6 @@ sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?
 
     readonly ConcurrentDictionary<string, Channel> open = [];
 
-    /// <exception cref="Refusal">The client must send the data over HTTP instead.</exception>
     public async Task<ChannelReply> OpenAsync(string transfer, ChannelRequest request)
     {
         if (open.Count >= MaxOpen || openMemory(request) is not { } memory)
@@ -36,7 +36,6 @@ sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?
         }
     }
 
-    /// <param name="offset">Where the data of the ranges starts in the shared memory.</param>
     public Task TransferAsync(string id, string ranges, int offset)
     {
         var channel = Find(id);
@@ -54,7 +53,6 @@ sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?
 
     public Task CompleteAsync(string id) => Find(id).Session.UseAsync(disk => disk.CompleteAsync());
 
-    /// <summary>Returns when the channel has released its volume. An upload that this host has not completed is rolled back.</summary>
     public async Task CloseAsync(string id)
     {
         if (open.TryGetValue(id, out var channel))
@@ -72,7 +70,7 @@ sealed class NodeChannels(INodeService node, Func<ChannelRequest, ISharedMemory?
         {
             return new SpmDisk(node.Transfers, node.Transfers.Get(transfer));
         }
-        return await (node.TransferDelegate ?? throw Refusal.Conflict("only the SPM can move this data.")).OpenAsync(spm, transfer);
+        return await (onOtherHost ?? throw Refusal.Conflict("only the SPM can move this data.")).OpenAsync(spm, transfer);
     }
 
     async Task RunAsync(string id, Channel channel)

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using OvirtSpm.Api.Channels;
 
 namespace OvirtSpm.Api.Http;
 
@@ -100,7 +99,7 @@ static class ApiServer
         AttachmentRoutes.Map(app, node);
         DefinitionRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
-        ChannelRoutes.Map(app, node, new NodeChannels(node, settings.OpenMemory, TimeProvider.System));
+        ChannelRoutes.Map(app, node, settings.Channels);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, settings);
         return app;

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using OvirtSpm.Api.Web;
-using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Http;
 
@@ -31,8 +30,7 @@ sealed class ApiServerOptions(
 
     public IDiskService? Disks { get; set; }
 
-    /// <summary>Maps the memory that a local client offers for a transfer; it returns null if that is not possible.</summary>
-    public Func<ChannelRequest, ISharedMemory?> OpenMemory { get; init; } = _ => null;
+    public IChannels? Channels { get; init; }
 
     public IMembers? Members => members;
 

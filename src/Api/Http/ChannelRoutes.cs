@@ -1,18 +1,17 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using OvirtSpm.Api.Channels;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The routes of <see cref="NodeChannels"/>, which are never forwarded, and the SPM's part in a delegated transfer.</summary>
+/// <summary>The routes of <see cref="IChannels"/>, which are never forwarded, and the SPM's part in a delegated transfer.</summary>
 static class ChannelRoutes
 {
     /// <summary>A channel whose storage hangs must not keep the node from stopping. Its map entry then stays.</summary>
     static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
 
-    public static void Map(WebApplication app, INodeService node, NodeChannels channels)
+    public static void Map(WebApplication app, INodeService node, IChannels? channels)
     {
-        app.Lifetime.ApplicationStopping.Register(() => channels.CloseAllAsync().Wait(StopLimit));
+        app.Lifetime.ApplicationStopping.Register(() => channels?.CloseAllAsync().Wait(StopLimit));
         app.MapPost("/v1/transfers/{transfer}/channels", Role.Operator, "open a channel for transfer {transfer}",
             (string transfer, ChannelRequest request, HttpContext http) => AsData(http).OpenAsync(transfer, request));
         app.MapPost("/v1/channels/{channel}/content", Role.Operator, "use channel {channel}",
@@ -26,10 +25,10 @@ static class ChannelRoutes
             (string transfer, DelegationRequest request) => node.Transfers.DelegateAsync(transfer, request));
 
         // Like the writes of disk data, these requests are part of a transfer whose start and end the audit log has.
-        NodeChannels AsData(HttpContext http)
+        IChannels AsData(HttpContext http)
         {
             Audit.Suppress(http);
-            return channels;
+            return channels ?? throw Refusal.Conflict("this node has no channels.");
         }
     }
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Api.Channels;
-
 namespace OvirtSpm.Api.Http;
 
 /// <summary>The operations of the node itself, in addition to pool requests.</summary>
@@ -24,9 +22,6 @@ interface INodeService : IStoragePool
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }
-
-    /// <summary>Null on local storage, whose node serves every transfer itself.</summary>
-    TransferDelegate? TransferDelegate => null;
 
     /// <summary>The event log, which records the changes that users request.</summary>
     IPoolHistory History { get; }

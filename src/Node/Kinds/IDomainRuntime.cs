@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Node.Metrics;
 using OvirtSpm.Node.Startup;
 
@@ -16,6 +17,9 @@ interface IDomainRuntime : IAsyncDisposable
     Guid Uuid { get; }
 
     INodeService Service { get; }
+
+    /// <summary>Null on local storage, which has no other hosts.</summary>
+    TransferDelegate? TransferDelegate => null;
 
     /// <summary>Loops that run until <see cref="RunAsync"/> has returned.</summary>
     IReadOnlyList<BackgroundLoop> Background => [];

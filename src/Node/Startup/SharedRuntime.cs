@@ -1,4 +1,5 @@
 using System.Net;
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Kinds;
@@ -33,6 +34,8 @@ sealed class SharedRuntime : IDomainRuntime
     public INodeService Service => service;
 
     public PoolPeers? Peers { get; }
+
+    public TransferDelegate? TransferDelegate => service.TransferDelegate;
 
     public IReadOnlyList<BackgroundLoop> Background { get; }
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Linux;
@@ -131,7 +132,8 @@ static class NodeHost
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
             NodeLog.OpenAudit(), peers?.Others)
         {
-            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath), OpenMemory = SharedMemory.TryOpen,
+            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
+            Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
             Disks = new DiskService(
                 domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)),
                 () => HostDomains.Read().Nodes),

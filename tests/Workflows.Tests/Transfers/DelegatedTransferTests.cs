@@ -30,14 +30,15 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
     {
         new Random(1).NextBytes(content);
         content.AsSpan(5 << 20, 1 << 20).Clear();
-        (spm, other) = (await TestNode.StartAsync(), await TestNode.StartAsync());
-        (atSpm, atOther) = (new NodeClient(spm.Url), new NodeClient(other.Url));
+        spm = await TestNode.StartAsync();
+        atSpm = new NodeClient(spm.Url);
         spm.Imager.Transfer = ImagerOf(spm.Term.Domain).Transfer;
         var domain = await PoolDomain.OpenAsync(otherLun = spm.Term.Lun.OpenAgain());
         var maps = new ActivationMaps(domain, OtherHost, TestDomain.ThisMachine with { MachineId = Guid.NewGuid() });
+        other = await TestNode.StartAsync(onOtherHost: new TransferDelegate(
+            new DelegatedLun(domain, maps, () => 1, ImagerOf(domain)), _ => atSpm, () => holdsHostId, TimeProvider.System));
         other.SpmUrl = spm.Url;
-        other.TransferDelegate = new TransferDelegate(
-            new DelegatedLun(domain, maps, () => 1, ImagerOf(domain)), _ => atSpm, () => holdsHostId, TimeProvider.System);
+        atOther = new NodeClient(other.Url);
     }
 
     public async ValueTask DisposeAsync()
