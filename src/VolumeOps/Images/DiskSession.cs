@@ -29,6 +29,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
             (disk, holds, lastActivity) = (target, mayContinue, clock.GetTimestamp());
         }
         opened.SetResult();
+        var finishing = finished.Task.InCallersContext();
         try
         {
             while (!finished.Task.IsCompleted)
@@ -45,7 +46,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                 }
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var pause = Pause.ForAsync(PollInterval, clock, ended.Token);
-                await Task.WhenAny(finished.Task, pause);
+                await Task.WhenAny(finishing, pause);
                 ended.Cancel();
                 await pause;
             }

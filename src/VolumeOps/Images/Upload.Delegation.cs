@@ -75,7 +75,7 @@ sealed partial class Upload
     {
         using var done = new CancellationTokenSource();
         var pause = Pause.ForAsync(ReleaseLimit, clock, done.Token);
-        await Task.WhenAny(released.Task, pause);
+        await Task.WhenAny(released.Task.InCallersContext(), pause);
         done.Cancel();
         await pause;
     }

@@ -3,7 +3,7 @@ using OvirtSpm.Simulation.Pool;
 namespace OvirtSpm.Simulation.Campaigns;
 
 /// <summary>Many seeds, one world per thread at a time, until all are done or one fails.</summary>
-internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false)
+internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false)
 {
     private readonly Lock guard = new();
     private long next = -1;
@@ -31,7 +31,7 @@ internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool c
         while (Interlocked.Increment(ref next) is var index && index < seeds && Failure is null)
         {
             var seed = firstSeed + (ulong)index;
-            var run = new PoolRun(seed, hosts, cuts, quick);
+            var run = new PoolRun(seed, hosts, cuts, quick, uploads);
             string? verdict = null;
             try
             {

@@ -11,14 +11,18 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
     /// <summary>Quick takeover and fencing.</summary>
     public bool Quick { get; init; }
 
+    /// <summary>A host writes an upload in place of the SPM.</summary>
+    public bool Uploads { get; init; }
+
     public const string Usage = """
-        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--trace]
+        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--uploads] [--trace]
           whole nodes on a virtual disk, clock and network: half an hour of faults for each seed, checked after every event
           --seeds N   how many seeds (1000)
           --seed S    the first one (1)
           --hosts H   hosts in each world, 2 to 8 (3)
           --cuts      the network between the hosts fails in parts, too
           --quick     90 s with quick takeover, fence agents, and an SPM that stalls again and again
+          --uploads   instead of random faults, a host writes an upload in place of the SPM, and a write hangs
           --trace     print everything that happens; for one seed
         """;
 
@@ -39,6 +43,9 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
                     continue;
                 case "--quick":
                     options = options with { Quick = true };
+                    continue;
+                case "--uploads":
+                    options = options with { Uploads = true };
                     continue;
                 case "--seeds" when number is > 0 and <= 100_000_000:
                     options = options with { Seeds = (int)number };

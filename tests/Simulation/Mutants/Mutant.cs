@@ -13,6 +13,9 @@ internal sealed record Mutant(
     /// <summary>Looked for with quick takeover and fencing.</summary>
     public bool Deposes { get; init; }
 
+    /// <summary>Looked for where a host writes an upload in place of the SPM.</summary>
+    public bool Uploads { get; init; }
+
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("bad-vote-is-empty", "R29: a vote that cannot be believed is read as 'never voted'",
@@ -110,6 +113,14 @@ internal sealed record Mutant(
         new("saved-host-id-trusted", "R48: a forgotten host reuses its saved host id, whichever machine the record names",
             "src/Coordination", "Hosts/HostIdOwnership.cs",
             "? record.MachineId == self.MachineId", "? record.Host == self.HostId") { Deposes = true },
+        new("delegate-without-entry", "R55: a host writes an upload without an entry in its activation map",
+            "src/Storage/Block", "Hosting/DelegatedLun.cs",
+            "SlotHold.TryTakeAsync(maps, slot, generation)", "Task.FromResult<IAsyncDisposable?>(Stream.Null)") { Uploads = true },
+        new("delegate-without-confirmation", "R55: a host writes an upload without asking whether it is still open",
+            "src/Api", "Channels/DelegatedUpload.cs", "await ask(DelegationSteps.Confirm);", "await Task.CompletedTask;")
+        {
+            Uploads = true,
+        },
     ];
 
     public override string ToString() => Name;

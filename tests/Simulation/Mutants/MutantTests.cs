@@ -39,7 +39,13 @@ public partial class MutantTests(ITestOutputHelper output)
     {
         var mutant = Mutant.All.Single(mutant => mutant.Name == name);
         using var build = new MutantBuild(mutant);
-        string[] world = mutant.Cuts ? ["--cuts", "--hosts", "5"] : mutant.Deposes ? ["--quick"] : [];
+        string[] world = mutant switch
+        {
+            { Cuts: true } => ["--cuts", "--hosts", "5"],
+            { Deposes: true } => ["--quick"],
+            { Uploads: true } => ["--uploads"],
+            _ => [],
+        };
         var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root);
         Assert.True(code == 1, $"{name} was not found in {seeds} seeds: exit code {code}\n{said}");
         var verdict = Verdict().Match(said);

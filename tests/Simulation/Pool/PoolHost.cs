@@ -11,6 +11,7 @@ using OvirtSpm.Leases;
 using OvirtSpm.Monitor;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Roles;
+using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
@@ -59,6 +60,12 @@ internal sealed class PoolHost
     public List<TimeSpan> Resets { get; } = [];
 
     public HostNode? Node { get; private set; }
+
+    /// <summary>Each life of its program has another one.</summary>
+    public TimeProvider? Clock { get; private set; }
+
+    /// <summary>R55: its access to the volume of an upload.</summary>
+    public DelegatedLun? Delegated { get; private set; }
 
     /// <summary>Asks for space for the volumes it serves.</summary>
     public VolumeGrowth? Growth { get; private set; }
@@ -310,8 +317,10 @@ internal sealed class PoolHost
         var guestService = new GuestService(
             _ => throw new IOException("no monitors here"), _ => null, growth, new StorageProbe(domain.Uuid, membership, maps, active),
             policy, clock, new MonitorInstruments(meter), Log);
+        var imager = new SimImager(world, this, lun, new QemuTransfer(domain, new SimServer(this, life), "/run", clock));
+        (Clock, Delegated) = (clock, new DelegatedLun(domain, maps, () => membership.Generation, imager));
         var volumes = new VolumeGroupHost(
-            domain, membership, maps, activator, guestService, growth, new SimImager(world, this, lun), clock, world.Choice,
+            domain, membership, maps, activator, guestService, growth, imager, clock, world.Choice,
             new PoolCounters(), Log)
         {
             Power = new SimFence(world, this, clock),

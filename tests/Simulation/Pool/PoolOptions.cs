@@ -18,6 +18,9 @@ internal sealed record PoolOptions(
     /// <summary>The pool has quick takeover, a small metadata ring, and fence agents.</summary>
     public bool IsQuick { get; init; }
 
+    /// <summary>R55: a scripted upload (<see cref="UploadScenario"/>) takes the place of the random faults.</summary>
+    public bool HasUploads { get; init; }
+
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? EarlierRelease { get; init; }
 

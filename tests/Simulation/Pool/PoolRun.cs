@@ -9,7 +9,8 @@ internal sealed class PoolRun
 
     /// <param name="cuts">The network between the hosts fails in parts, too: fewer other faults, then cuts alone.</param>
     /// <param name="quick">Quick takeover and fencing, in a short and dense world where the SPM stalls again and again.</param>
-    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false)
+    /// <param name="uploads">One scripted upload and its fault, instead of random faults.</param>
+    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false)
     {
         faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
         // No regression seed is 6 modulo 8, so the race changes none of their histories.
@@ -37,6 +38,7 @@ internal sealed class PoolRun
             HasStrayIo = seed % 16 == 10 && !quick,
             IsQuick = quick,
             HasHeartbeats = cuts,
+            HasUploads = uploads,
         };
         World = new PoolWorld(options, seed);
         faults = new PoolFaults(World, weakness);
@@ -47,6 +49,12 @@ internal sealed class PoolRun
     /// <exception cref="SimulationFailure">A checker objects.</exception>
     public void Run()
     {
+        if (World.Options.HasUploads)
+        {
+            RunUpload();
+            return;
+        }
+
         World.Trace(0, $"T {World.Options.IoTimeoutSeconds}, W {World.Options.WatchdogTimeoutSeconds}; {faults}; weakness: {World.Options.Weakness}");
         var pause = World.Options.IsQuick ? 100 << World.Choice.Pick(4, "how busy") : World.Pace(500 << World.Choice.Pick(6, "how busy"));
         var people = new PoolClient(World, volumes: 6, pause) { UsesVolumes = true, RacesDeletions = racesDeletions };
@@ -74,6 +82,14 @@ internal sealed class PoolRun
             new NetworkRounds(World).Run();
         }
 
+        CheckContents();
+    }
+
+    private void RunUpload()
+    {
+        faults.Heal();
+        new UploadScenario(World, UploadScenario.FaultOf(World.Seed)).Run();
+        DemandNoGhosts(World.Timing.FailoverBound + World.Timing.JoinHeld);
         CheckContents();
     }
 

@@ -119,7 +119,7 @@ internal sealed class PoolWorld : SimWorld
 
     protected override string Replay =>
         $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
-        + $"{(Options.IsQuick ? " --quick" : "")} --trace";
+        + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")} --trace";
 
     /// <summary>A rate of things that happen once in so long in a world with T = 1 s: slower where T is longer, but not as much.</summary>
     public int Pace(int once) => once * (5 + (2 * Options.IoTimeoutSeconds)) / 7;

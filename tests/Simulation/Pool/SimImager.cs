@@ -5,9 +5,11 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.Simulation.Pool;
 
 /// <summary>Writes one stamped sector into each new segment where the product would run qemu-img or write zeros.</summary>
-internal sealed class SimImager(PoolWorld world, PoolHost host, SimLun lun) : IVolumeImager
+internal sealed class SimImager(PoolWorld world, PoolHost host, SimLun lun, IImageTransfer transfer) : IVolumeImager
 {
     public IImageTool Content { get; } = new SimImageTool(world);
+
+    public IImageTransfer Transfer => transfer;
 
     public Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null) =>
         FillAsync(segments, mayWrite);
