@@ -27,6 +27,7 @@ internal static unsafe class DeviceCalls
                 DeviceVerb.Zero => Zero(descriptor, request, isBlockDevice, mayPunch: false),
                 DeviceVerb.ZeroPunch => Zero(descriptor, request, isBlockDevice, mayPunch: true),
                 DeviceVerb.Discard => Discard(descriptor, request, isBlockDevice),
+                DeviceVerb.Copy => request.Copy!(),
                 _ => Errno.EINVAL,
             };
             return errno == 0 ? null : Failure(device, request, errno);

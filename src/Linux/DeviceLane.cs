@@ -24,6 +24,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     readonly int threads;
     readonly bool inline;
     readonly Action<DeviceRequest, Exception?> finishAndLeave;
+    readonly CopyOffload offload;
     int outstandingWrites;
     long writingTicks;
 
@@ -39,6 +40,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         this.threads = threads;
         this.inline = inline;
         running = threads;
+        offload = new CopyOffload(handle, device.Path);
         finishAndLeave = FinishAndLeave;
         // R7: keep the open file description, and its lock, until this lane's last I/O completes, even if the device is disposed of.
         var held = false;
@@ -122,6 +124,34 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         return new(Queue(DeviceVerb.Discard, offsetBytes, lengthBytes));
     }
 
+    public async ValueTask<bool> TryCopyAsync(long offsetBytes, VolumeSegment source)
+    {
+        Check("A copy", offsetBytes, source.LengthBytes);
+        RefuseReadOnly();
+        if (source.Device is not DeviceLane { handle: var from })
+        {
+            return false;
+        }
+
+        var held = false;
+        from.DangerousAddRef(ref held);
+        try
+        {
+            await Queue(DeviceVerb.Copy, offsetBytes, source.LengthBytes,
+                copy: () => offload.Copy(from, source.DeviceOffsetBytes, offsetBytes, source.LengthBytes));
+            return true;
+        }
+        catch (IOException)
+        {
+            // The caller reads and writes the range instead, which reports any real failure.
+            return false;
+        }
+        finally
+        {
+            from.DangerousRelease();
+        }
+    }
+
     /// <summary>Completes as soon as this lane has no write queued or in flight.</summary>
     public Task WhenWritesReturnedAsync()
     {
@@ -184,10 +214,11 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     static bool TryGetAligned(ReadOnlyMemory<byte> memory, out AlignedBuffer buffer, out int start) =>
         MemoryMarshal.TryGetMemoryManager(memory, out buffer!, out start, out _) && start % AlignedBuffer.Alignment == 0;
 
-    Task Queue(DeviceVerb verb, long offsetBytes, long lengthBytes, AlignedBuffer? buffer = null, int bufferOffset = 0)
+    Task Queue(
+        DeviceVerb verb, long offsetBytes, long lengthBytes, AlignedBuffer? buffer = null, int bufferOffset = 0, Func<int>? copy = null)
     {
         var ring = RingLimiter is not null && RingRequest.Supports(verb) ? Ring.Current : null;
-        var request = new DeviceRequest(verb, offsetBytes, lengthBytes, buffer, bufferOffset, inline || ring is not null);
+        var request = new DeviceRequest(verb, offsetBytes, lengthBytes, buffer, bufferOffset, inline || ring is not null) { Copy = copy };
         lock (guard)
         {
             if (closed)

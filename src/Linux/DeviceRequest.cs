@@ -9,6 +9,7 @@ internal enum DeviceVerb
     Zero,
     ZeroPunch,
     Discard,
+    Copy,
 }
 
 /// <summary>One I/O request. It holds a reference to its buffer until the I/O completes.</summary>
@@ -27,6 +28,9 @@ internal sealed class DeviceRequest(DeviceVerb verb, long offsetBytes, long leng
     public AlignedBuffer? Buffer { get; } = buffer;
 
     public int BufferOffset { get; } = bufferOffset;
+
+    /// <summary>For a copy: the blocking call, which returns an errno.</summary>
+    public Func<int>? Copy { get; init; }
 
     public long Address => Buffer!.Address + BufferOffset;
 

@@ -23,6 +23,7 @@ internal static unsafe partial class Libc
     public const short F_WRLCK = 1;
     public const short F_UNLCK = 2;
     public const short SEEK_SET = 0;
+    public const int SEEK_END = 2;
     public const int SEEK_DATA = 3;
     public const int SEEK_HOLE = 4;
 
@@ -33,6 +34,11 @@ internal static unsafe partial class Libc
     public const int FALLOC_FL_KEEP_SIZE = 1;
     public const int FALLOC_FL_PUNCH_HOLE = 2;
     public const int FALLOC_FL_ZERO_RANGE = 16;
+
+    public const long BTRFS_SUPER_MAGIC = 0x9123683E;
+    public const long NFS_SUPER_MAGIC = 0x6969;
+    public const long XFS_SUPER_MAGIC = 0x58465342;
+    public const nuint FICLONERANGE = 0x4020940D;
 
     public const nuint BLKSSZGET = 0x1268;
     public const nuint BLKDISCARD = 0x1277;
@@ -156,6 +162,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint pwritev2(int descriptor, IoVector* vectors, int count, long offset, int flags);
+
+    [LibraryImport("libc", SetLastError = true)]
+    public static partial nint copy_file_range(int source, long* sourceOffset, int target, long* targetOffset, nuint count, uint flags);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fdatasync(int descriptor);

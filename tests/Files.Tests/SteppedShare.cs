@@ -57,6 +57,9 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public IControlDevice OpenRecords(string path, bool readOnly, int sectorSize) => inner.OpenRecords(path, readOnly, sectorSize);
 
+    /// <summary>Copies within the file system are steps too. One that is not run counts as refused.</summary>
+    public bool OffloadsCopies { get; init; }
+
     public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
         new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
 
@@ -94,6 +97,11 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
         public Task<IReadOnlyList<(long OffsetBytes, long LengthBytes)>> DataAsync() => file.DataAsync();
 
         public Task ResizeAsync(long sizeBytes) => share.Change($"resize open {path}", () => file.ResizeAsync(sizeBytes));
+
+        IDataDevice Inner => file.Data;
+
+        public async ValueTask<bool> TryCopyAsync(long offsetBytes, VolumeSegment source) => share.OffloadsCopies && await share.Change(
+            $"offload {path}", () => Inner.TryCopyAsync(offsetBytes, source with { Device = ((SteppedFile)source.Device).Inner }).AsTask());
 
         public Task WhenWritesReturnedAsync() => file.WhenWritesReturnedAsync();
 

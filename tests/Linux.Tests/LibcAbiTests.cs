@@ -19,6 +19,7 @@ public class LibcAbiTests
         #include <sys/socket.h>
         #include <sys/stat.h>
         #include <linux/fs.h>
+        #include <linux/magic.h>
         #include <linux/watchdog.h>
         #define SAY(name, value) printf("%s %llu\n", name, (unsigned long long)(value))
         int main(void) {
@@ -46,6 +47,8 @@ public class LibcAbiTests
             SAY("O_RDONLY", O_RDONLY); SAY("O_RDWR", O_RDWR); SAY("O_DIRECT", O_DIRECT); SAY("O_CLOEXEC", O_CLOEXEC); SAY("O_EXCL", O_EXCL);
             SAY("F_OFD_GETLK", F_OFD_GETLK); SAY("F_OFD_SETLK", F_OFD_SETLK); SAY("F_SETPIPE_SZ", F_SETPIPE_SZ);
             SAY("F_RDLCK", F_RDLCK); SAY("F_WRLCK", F_WRLCK); SAY("F_UNLCK", F_UNLCK); SAY("SEEK_SET", SEEK_SET);
+            SAY("SEEK_END", SEEK_END); SAY("FICLONERANGE", FICLONERANGE); SAY("BTRFS_SUPER_MAGIC", BTRFS_SUPER_MAGIC);
+            SAY("NFS_SUPER_MAGIC", NFS_SUPER_MAGIC); SAY("XFS_SUPER_MAGIC", XFS_SUPER_MAGIC);
             SAY("SEEK_DATA", SEEK_DATA); SAY("SEEK_HOLE", SEEK_HOLE); SAY("ENXIO", ENXIO);
             SAY("MADV_HUGEPAGE", MADV_HUGEPAGE); SAY("RWF_DSYNC", RWF_DSYNC); SAY("FALLOC_FL_KEEP_SIZE", FALLOC_FL_KEEP_SIZE);
             SAY("FALLOC_FL_PUNCH_HOLE", FALLOC_FL_PUNCH_HOLE); SAY("FALLOC_FL_ZERO_RANGE", FALLOC_FL_ZERO_RANGE);
@@ -101,6 +104,8 @@ public class LibcAbiTests
             ["O_RDONLY"] = Libc.O_RDONLY, ["O_RDWR"] = Libc.O_RDWR, ["O_DIRECT"] = (ulong)Libc.O_DIRECT, ["O_CLOEXEC"] = Libc.O_CLOEXEC, ["O_EXCL"] = Libc.O_EXCL,
             ["F_OFD_GETLK"] = Libc.F_OFD_GETLK, ["F_OFD_SETLK"] = Libc.F_OFD_SETLK, ["F_SETPIPE_SZ"] = Libc.F_SETPIPE_SZ,
             ["F_RDLCK"] = (ulong)Libc.F_RDLCK, ["F_WRLCK"] = (ulong)Libc.F_WRLCK, ["F_UNLCK"] = (ulong)Libc.F_UNLCK, ["SEEK_SET"] = (ulong)Libc.SEEK_SET,
+            ["SEEK_END"] = Libc.SEEK_END, ["FICLONERANGE"] = Libc.FICLONERANGE, ["BTRFS_SUPER_MAGIC"] = Libc.BTRFS_SUPER_MAGIC,
+            ["NFS_SUPER_MAGIC"] = Libc.NFS_SUPER_MAGIC, ["XFS_SUPER_MAGIC"] = Libc.XFS_SUPER_MAGIC,
             ["SEEK_DATA"] = Libc.SEEK_DATA, ["SEEK_HOLE"] = Libc.SEEK_HOLE, ["ENXIO"] = Errno.ENXIO,
             ["POSIX_FADV_DONTNEED"] = Libc.POSIX_FADV_DONTNEED,
             ["statx.mtime"] = (ulong)Marshal.OffsetOf<FileStatus>(nameof(FileStatus.ModifiedSeconds)),

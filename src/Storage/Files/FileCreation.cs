@@ -144,7 +144,7 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             // A preallocated qcow2 image gets a file of its maximum size, and fills it from the start.
             await term.Share.CreateFileAsync(data, wanted.Format == VolumeFormat.Raw
                 ? wanted.CapacityBytes : preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : 0, preallocate);
-            await new FileFilling(work, imager).FillAsync(wanted, data, origin, progress, stop);
+            await new FileFilling(work, imager, preallocate).FillAsync(wanted, data, origin, progress, stop);
         }
         await term.Share.WriteAsync(lease, ResourceFormat.FreeLeader(term.Domain.Geometry, term.Domain.Lockspace, wanted.Name, 0));
         await term.Share.ResizeAsync(lease, term.Domain.Geometry.AlignBytes);

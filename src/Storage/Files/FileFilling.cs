@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Writes the initial contents of a new volume to its unpublished file.</summary>
-sealed class FileFilling(FileWork work, IVolumeImager imager)
+sealed class FileFilling(FileWork work, IVolumeImager imager, bool isPreallocated)
 {
     /// <param name="path">An existing file without data. For a raw volume, it must already have its full size.</param>
     public async Task FillAsync(VolumeSpec wanted, string path, ImageOrigin origin, IProgress<double> progress, CancellationToken stop)
@@ -29,6 +29,9 @@ sealed class FileFilling(FileWork work, IVolumeImager imager)
         switch (origin)
         {
             case ImageOrigin.CopyOf { Chain: var chain }:
+                // A write to a shared block needs new space, so a preallocated file on either side keeps its blocks to itself.
+                var mayShare = !isPreallocated && chain.All(layer => layer.Slot!.Allocation != VolumeAllocation.Preallocated);
+                target = target with { MayShare = mayShare };
                 await imager.Content.CopyAsync([.. chain.Select(work.Layer)], target, null, work.MayWrite, progress, stop);
                 break;
             case ImageOrigin.FileOf { Source: var file }:

@@ -4,6 +4,7 @@ namespace OvirtSpm.Storage.Files;
 /// <remarks>
 /// Only ranges with data are overwritten, so that wiping a sparse 8 TiB disk does not fill the file system. Real zeros are written, because
 /// a request to zero a range only updates metadata. A copy-on-write file system (btrfs, ZFS, many servers) keeps the old blocks regardless.
+/// On XFS, the zeros need new blocks wherever the file still shares its own with a clone.
 /// </remarks>
 static class FileWiping
 {

@@ -12,6 +12,7 @@ static class DiskCopy
     {
         var runs = (await source.RunsAsync(stop)).Where(run => !(run.Zero && target.IsBlank)).ToList();
         var (doneBytes, allBytes) = (0L, runs.Sum(run => run.Length));
+        runs = await ClusterSharing.RunAsync(source, target, runs, bytes => progress.Report((double)(doneBytes += bytes) / allBytes), stop);
         await CopyPipeline.RunAsync(runs, async piece =>
         {
             await source.ReadAsync(piece);

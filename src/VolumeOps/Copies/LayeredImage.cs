@@ -48,7 +48,7 @@ class LayeredImage : IImageFile
     public void Dispose() => Layers.ForEach(layer => layer.File.Dispose());
 
     /// <returns>The layer that holds the data, or null for zeros; and the disk offset at which this run ends.</returns>
-    (MappedLayer? Layer, long End) Locate(long offsetBytes)
+    public (MappedLayer? Layer, long End) Locate(long offsetBytes)
     {
         var end = SizeBytes;
         foreach (var layer in Layers)

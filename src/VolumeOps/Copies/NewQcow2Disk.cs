@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Copies;
 
@@ -19,6 +20,19 @@ sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes) : NewRawDisk(volu
     {
         await new Qcow2Writer(new VolumeStream(Volume), SizeBytes).FinishAsync(map.Extents, endBytes, stop);
         await base.CompleteAsync(stop);
+    }
+
+    public override async Task<bool> TryShareAsync(long offsetBytes, VolumeSegment source)
+    {
+        await Volume.GrowAsync(endBytes + source.LengthBytes);
+        if (!await Volume.TryShareAsync(endBytes, source))
+        {
+            // The next write takes this place, so the image leaks no clusters.
+            return false;
+        }
+        map.Add(offsetBytes, (int)source.LengthBytes, endBytes);
+        endBytes += source.LengthBytes;
+        return true;
     }
 
     protected override Task ReadSectorAsync(long offsetBytes, byte[] sector) =>

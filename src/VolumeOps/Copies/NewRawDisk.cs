@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Copies;
 
@@ -14,12 +15,18 @@ class NewRawDisk(VolumeWriter volume, long sizeBytes, bool isBlank) : IRawDisk
 
     public bool IsBlank => isBlank;
 
+    public bool MayShare => volume.MayShare;
+
     protected VolumeWriter Volume => volume;
 
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         ChangeAsync(offsetBytes, data.Length, data, stop);
 
     public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) => ChangeAsync(offsetBytes, lengthBytes, null, stop);
+
+    /// <summary>Has the storage copy whole clusters to a range that has not been written. No other request may be in flight.</summary>
+    /// <returns>False if the storage refused; the caller must then write the range itself.</returns>
+    public virtual Task<bool> TryShareAsync(long offsetBytes, VolumeSegment source) => volume.TryShareAsync(offsetBytes, source);
 
     public Task FlushAsync(CancellationToken stop) => volume.FlushAsync();
 

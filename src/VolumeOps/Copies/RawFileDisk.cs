@@ -6,6 +6,8 @@ sealed class RawFileDisk(string name, IImageFile file, long sizeBytes) : IRawDis
 {
     public long SizeBytes => sizeBytes;
 
+    public IImageFile File => file;
+
     /// <summary>Disposed together with this disk; null if the caller keeps the file open.</summary>
     public IDisposable? Owner { get; init; }
 

@@ -9,7 +9,7 @@ namespace OvirtSpm.VolumeOps.Copies;
 sealed class VolumeWriter(IExtentSpace space, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite)
 {
     /// <summary>R13: the most that is changed between two checks of the fence.</summary>
-    const int StepBytes = 32 << 20;
+    public const int StepBytes = 32 << 20;
 
     const int NoSpaceError = 28, QuotaError = 122;
 
@@ -20,6 +20,8 @@ sealed class VolumeWriter(IExtentSpace space, ImageLayer target, GrowLayer? grow
     public int SectorSize => space.SectorSize;
 
     public long AllocatedBytes => table.AllocatedBytes;
+
+    public bool MayShare => target.MayShare;
 
     public async Task GrowAsync(long bytes)
     {
@@ -49,6 +51,17 @@ sealed class VolumeWriter(IExtentSpace space, ImageLayer target, GrowLayer? grow
 
     public Task ZeroAsync(long offsetBytes, long lengthBytes) => ChangeAsync(offsetBytes, lengthBytes, (piece, _) =>
         piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: true));
+
+    /// <summary>Has the storage copy at most <see cref="StepBytes"/> from another volume; false if it refused.</summary>
+    public async Task<bool> TryShareAsync(long offsetBytes, VolumeSegment source)
+    {
+        var piece = table.FirstPiece(offsetBytes, Math.Min(StepBytes, source.LengthBytes));
+        if (!mayWrite())
+        {
+            throw Fenced();
+        }
+        return piece.LengthBytes == source.LengthBytes && await piece.Device.TryCopyAsync(piece.DeviceOffsetBytes, source);
+    }
 
     public Task FlushAsync() => ExplainAsync(() => Task.WhenAll(table.Devices.Select(device => device.FlushAsync().AsTask())));
 

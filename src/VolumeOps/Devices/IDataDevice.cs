@@ -35,6 +35,10 @@ public interface IDataDevice
     /// <param name="mayPunch">The range may be deallocated in the underlying file system; otherwise it stays allocated.</param>
     ValueTask ZeroAsync(long offsetBytes, long lengthBytes, bool mayPunch);
 
+    /// <summary>Has the storage copy a range of another device to this offset, without passing the data through this host.</summary>
+    /// <returns>False if the storage cannot, or has failed. A part of the range may have been copied.</returns>
+    ValueTask<bool> TryCopyAsync(long offsetBytes, VolumeSegment source) => new(false);
+
     /// <summary>The maximum length of one discard; 0 if the device does not support discards.</summary>
     long DiscardStepBytes => 32L << 20;
 

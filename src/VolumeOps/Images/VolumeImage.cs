@@ -22,6 +22,9 @@ public sealed class VolumeImage(SegmentTable table, IDisposable? owner = null) :
         }
     }
 
+    /// <inheritdoc cref="SegmentTable.FirstPiece"/>
+    public VolumeSegment FirstPiece(long offsetBytes, long lengthBytes) => table.FirstPiece(offsetBytes, lengthBytes);
+
     public void Dispose() => owner?.Dispose();
 
     async ValueTask ReadSectorsAsync(long offsetBytes, Memory<byte> part)
