@@ -13,7 +13,7 @@ namespace OvirtSpm.Linux;
 /// </remarks>
 sealed unsafe partial class SharedMemory : ISharedMemory
 {
-    const int Bytes = CopyPipeline.BufferBytes, SecretDigits = 32;
+    const int Bytes = CopyPipeline.LargeBufferBytes, SecretDigits = 32;
     const uint MFD_CLOEXEC = 1, MFD_ALLOW_SEALING = 2;
     const int F_ADD_SEALS = 1033, F_GET_SEALS = 1034, F_SEAL_SHRINK = 2, PROT_READ_WRITE = 3, MAP_SHARED = 1;
     const long TMPFS_MAGIC = 0x01021994;

@@ -43,9 +43,9 @@ sealed class NodeChannels(
         {
             var (runs, memory) = (RangeList.Parse(ranges, disk.SizeBytes), channel.Memory.Memory);
             var bytes = DiskPiece.DataBytes(runs);
-            if (offset < 0 || bytes > Math.Min(DiskPiece.MaxBytes, memory.Length - offset))
+            if (offset < 0 || bytes > memory.Length - offset)
             {
-                throw Refusal.Invalid($"{bytes} bytes at {offset} do not fit into one buffer of the shared memory.");
+                throw Refusal.Invalid($"{bytes} bytes at {offset} do not fit into the shared memory.");
             }
             return disk.TransferAsync(new DiskPiece(runs, memory.Slice(offset, (int)bytes)));
         });

@@ -1,7 +1,8 @@
 namespace OvirtSpm.Tools.Bench;
 
 /// <param name="Ratio">The time, relative to <c>qemu-img convert</c>, plus <c>sha256sum</c> for a backup or a restore.</param>
-sealed record TransferResult(string Disk, string Operation, long DataBytes, TransferCost Cost, double? Ratio);
+/// <param name="CpuRatio">The CPU time, relative to the same programs.</param>
+sealed record TransferResult(string Disk, string Operation, long DataBytes, TransferCost Cost, double? Ratio, double? CpuRatio);
 
 /// <summary>Runs the commands that copy disks, and <c>qemu-img convert</c> with direct I/O on the same file system.</summary>
 sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<string> progress, CancellationToken stop)
@@ -47,14 +48,14 @@ sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<str
         Directory.CreateDirectory(Files);
         var (source, output, backup) = ($"{Files}/source", $"{Files}/output", $"{Files}/{disk}");
         var data = CreateSource(disk, source, bytes);
-        var convert = await TimeAsync("qemu-img convert", null,
+        var convert = await TimeAsync("qemu-img convert", [],
             "qemu-img", "convert", "-t", "none", "-T", "none", "-f", "raw", "-O", "qcow2", source, output);
         var backsUp = operations.Contains("backup") || operations.Contains("restore");
-        var hashed = convert + (backsUp ? await TimeAsync("sha256sum", null, "sha256sum", output) : 0);
+        TransferCost[] hashed = backsUp ? [convert, await TimeAsync("sha256sum", [], "sha256sum", output)] : [];
         foreach (var operation in Operations.Where(one => one == "import" || one == "backup" && backsUp || operations.Contains(one)))
         {
             File.Delete(output);
-            var peer = operation is "backup" or "restore" ? hashed : convert;
+            var peer = operation is "backup" or "restore" ? hashed : [convert];
             await TimeAsync(operation, peer, NodeProcess.ProgramPath, Volume(operation switch
             {
                 "import" => ["import", source, "--format", "raw", "--alias", disk],
@@ -74,7 +75,7 @@ sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<str
         }
         Directory.Delete(Files, recursive: true);
 
-        async Task<double> TimeAsync(string operation, double? peerSeconds, string program, params string[] arguments)
+        async Task<TransferCost> TimeAsync(string operation, TransferCost[] peers, string program, params string[] arguments)
         {
             progress($"{disk}: {operation}");
             DropCaches();
@@ -86,8 +87,10 @@ sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<str
                     throw Refusal.Unavailable($"'{operation}' failed on the {disk} disk: {failed.Message}");
                 }
             });
-            results.Add(new(disk, operation, data, cost, peerSeconds > 0 ? Math.Round(cost.Seconds / peerSeconds.Value, 2) : null));
-            return cost.Seconds;
+            results.Add(new(disk, operation, data, cost, Ratio(one => one.Seconds), Ratio(one => one.CpuSeconds)));
+            return cost;
+
+            double? Ratio(Func<TransferCost, double> of) => peers.Sum(of) is > 0 and var peer ? Math.Round(of(cost) / peer, 2) : null;
         }
     }
 

@@ -26,11 +26,12 @@ static class TransferBenchVerb
                 CowSizes.RoundUp(bytes, 1 << 20), parsed.GetValue(disks) is [_, ..] some ? some : TransferBench.Disks,
                 parsed.GetValue(operations) is [_, ..] chosen ? chosen : TransferBench.Operations,
                 asJson ? _ => { } : Console.Error.WriteLine, stop);
-            BenchVerbs.Print(results, asJson, ["DISK", "DATA", "OPERATION", "TIME", "RATIO", "CPU", "READ", "WRITTEN", "FLUSHES"], one =>
+            string[] columns = ["DISK", "DATA", "OPERATION", "TIME", "RATIO", "CPU", "CPU RATIO", "READ", "WRITTEN", "FLUSHES"];
+            BenchVerbs.Print(results, asJson, columns, one =>
             [
                 one.Disk, $"{one.DataBytes >> 20} MiB", one.Operation, $"{one.Cost.Seconds:0.00} s", $"{one.Ratio:0.00}",
-                $"{one.Cost.CpuSeconds:0.00} s", $"{one.Cost.ReadBytes >> 20} MiB", $"{one.Cost.WrittenBytes >> 20} MiB",
-                one.Cost.Flushes?.ToString() ?? "–",
+                $"{one.Cost.CpuSeconds:0.00} s", $"{one.CpuRatio:0.00}", $"{one.Cost.ReadBytes >> 20} MiB",
+                $"{one.Cost.WrittenBytes >> 20} MiB", one.Cost.Flushes?.ToString() ?? "–",
             ]);
         });
         return command;

@@ -5,8 +5,6 @@ namespace OvirtSpm.VolumeOps.Copies;
 /// <summary>Reads a chain of images as one disk. Backing file names in the headers are ignored.</summary>
 class LayeredImage : IImageFile
 {
-    readonly RequestLimit requests = new();
-
     public long SizeBytes => Layers[0].SizeBytes;
 
     public bool HasChanged => Layers.Exists(layer => layer.File.HasChanged);
@@ -24,14 +22,14 @@ class LayeredImage : IImageFile
         while (buffer.Length > 0)
         {
             var (layer, end) = Locate(offsetBytes);
-            var (at, piece) = (offsetBytes, buffer[..(int)Math.Min(buffer.Length, end - offsetBytes)]);
+            var piece = buffer[..(int)Math.Min(buffer.Length, end - offsetBytes)];
             if (layer is null)
             {
                 piece.Span.Clear();
             }
             else
             {
-                reads.Add(requests.RunAsync(() => layer.ReadAsync(at, piece)));
+                reads.Add(ReadAsync(layer, offsetBytes, piece));
             }
             offsetBytes += piece.Length;
             buffer = buffer[piece.Length..];
@@ -46,6 +44,9 @@ class LayeredImage : IImageFile
     }
 
     public void Dispose() => Layers.ForEach(layer => layer.File.Dispose());
+
+    /// <summary>A file reports its errors synchronously. They must not end the loop while other reads are in flight.</summary>
+    static async Task ReadAsync(MappedLayer layer, long offsetBytes, Memory<byte> buffer) => await layer.ReadAsync(offsetBytes, buffer);
 
     /// <returns>The layer that holds the data, or null for zeros; and the disk offset at which this run ends.</returns>
     public (MappedLayer? Layer, long End) Locate(long offsetBytes)

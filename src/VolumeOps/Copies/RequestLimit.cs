@@ -1,48 +1,67 @@
 namespace OvirtSpm.VolumeOps.Copies;
 
-/// <summary>Limits the requests that a copy has in flight, so that a guest's request never queues behind a fragmented disk's.</summary>
+/// <summary>Limits what a copy has in flight on a device, because a guest's request waits behind all of it.</summary>
 sealed class RequestLimit
 {
-    const int MaxInFlight = 6;
+    const int BudgetBytes = 4 << 20, LongestBytes = BudgetBytes / 2;
 
-    readonly Queue<TaskCompletionSource> waiting = [];
-    int inFlight;
+    /// <summary>Six small requests use up the budget, which leaves some of a lane's threads to the guests.</summary>
+    const int LeastCostBytes = BudgetBytes / 6;
 
-    public async Task RunAsync(Func<ValueTask> request)
+    readonly Queue<(int CostBytes, TaskCompletionSource Turn)> waiting = [];
+    int usedBytes;
+
+    /// <summary>Splits a transfer into requests, and starts them in order. Even after a failure, it waits for all of them.</summary>
+    /// <param name="request">Receives the offset and length of its part.</param>
+    public Task RunAsync(int lengthBytes, Func<int, int, ValueTask> request)
     {
-        await EnterAsync();
+        List<Task> parts = [];
+        for (var at = 0; at < lengthBytes; at += LongestBytes)
+        {
+            var (start, length) = (at, Math.Min(LongestBytes, lengthBytes - at));
+            parts.Add(RunOneAsync(length, () => request(start, length)));
+        }
+        return Task.WhenAll(parts);
+    }
+
+    public async Task RunOneAsync(long lengthBytes, Func<ValueTask> request)
+    {
+        var cost = (int)Math.Clamp(lengthBytes, LeastCostBytes, BudgetBytes);
+        await EnterAsync(cost);
         try
         {
             await request();
         }
         finally
         {
-            Leave();
+            Leave(cost);
         }
     }
 
-    Task EnterAsync()
+    Task EnterAsync(int costBytes)
     {
         lock (waiting)
         {
-            if (++inFlight <= MaxInFlight)
+            if (waiting.Count == 0 && usedBytes + costBytes <= BudgetBytes)
             {
+                usedBytes += costBytes;
                 return Task.CompletedTask;
             }
             var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            waiting.Enqueue(turn);
+            waiting.Enqueue((costBytes, turn));
             return turn.Task;
         }
     }
 
-    void Leave()
+    void Leave(int costBytes)
     {
         lock (waiting)
         {
-            inFlight--;
-            if (waiting.TryDequeue(out var next))
+            usedBytes -= costBytes;
+            while (waiting.TryPeek(out var next) && usedBytes + next.CostBytes <= BudgetBytes)
             {
-                next.SetResult();
+                usedBytes += next.CostBytes;
+                waiting.Dequeue().Turn.SetResult();
             }
         }
     }

@@ -9,12 +9,12 @@ static class StoredChain
     /// <exception cref="Refusal">A header is invalid or references other files.</exception>
     public static async Task<IRawDisk?> TryOpenAsync(IExtentSpace space, IReadOnlyList<ImageLayer> chain)
     {
-        var (image, isOpen) = (new LayeredImage(), false);
+        var (image, limit, isOpen) = (new LayeredImage(), new RequestLimit(), false);
         try
         {
             foreach (var layer in chain)
             {
-                if (await TryMapAsync(space, layer) is not { } mapped)
+                if (await TryMapAsync(space, layer, limit) is not { } mapped)
                 {
                     return null;
                 }
@@ -32,7 +32,7 @@ static class StoredChain
         }
     }
 
-    /// <summary>Validates a header before the image is opened: guest-controlled data must not make a tool access this host's files.</summary>
+    /// <summary>Validates a header first: guest-controlled data must not make a tool access this host's files.</summary>
     public static async Task CheckAsync(ImageLayer layer, SegmentTable table)
     {
         if (layer.Format == VolumeFormat.Cow && await VolumeHeader.FaultAsync(new VolumeImage(table), layer.HasParent) is { } fault)
@@ -41,7 +41,7 @@ static class StoredChain
         }
     }
 
-    static async Task<MappedLayer?> TryMapAsync(IExtentSpace space, ImageLayer layer)
+    static async Task<MappedLayer?> TryMapAsync(IExtentSpace space, ImageLayer layer, RequestLimit limit)
     {
         var open = space.Open(layer.Volume);
         MappedLayer? mapped = null;
@@ -49,7 +49,7 @@ static class StoredChain
         {
             var table = SegmentTable.Of(space, layer.Volume, layer.Segments);
             await CheckAsync(layer, table);
-            var file = new VolumeImage(table, open);
+            var file = new VolumeImage(table, open) { Limit = limit };
             if (layer.Format == VolumeFormat.Cow)
             {
                 return mapped = await MappedLayer.TryOfQcow2Async(file);

@@ -46,37 +46,40 @@ sealed class VolumeWriter(IExtentSpace space, ImageLayer target, GrowLayer? grow
     public Task ReadAsync(long offsetBytes, Memory<byte> buffer) =>
         ExplainAsync(() => new VolumeImage(table).ReadAsync(offsetBytes, buffer).AsTask());
 
-    public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => ChangeAsync(offsetBytes, data.Length, (piece, done) =>
-        piece.Device.WriteAsync(piece.DeviceOffsetBytes, data.Slice((int)done, (int)piece.LengthBytes)));
+    public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => ExplainAsync(async () =>
+    {
+        foreach (var piece in table.Locate(offsetBytes, data.Length))
+        {
+            var bytes = data[..(int)piece.LengthBytes];
+            await requests.RunAsync(
+                bytes.Length, (at, length) => Fenced(piece).WriteAsync(piece.DeviceOffsetBytes + at, bytes.Slice(at, length)));
+            data = data[bytes.Length..];
+        }
+    });
 
-    public Task ZeroAsync(long offsetBytes, long lengthBytes) => ChangeAsync(offsetBytes, lengthBytes, (piece, _) =>
-        piece.Device.ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: true));
+    public Task ZeroAsync(long offsetBytes, long lengthBytes) => ExplainAsync(async () =>
+    {
+        for (var done = 0L; done < lengthBytes;)
+        {
+            var piece = table.FirstPiece(offsetBytes + done, Math.Min(StepBytes, lengthBytes - done));
+            await requests.RunOneAsync(
+                piece.LengthBytes, () => Fenced(piece).ZeroAsync(piece.DeviceOffsetBytes, piece.LengthBytes, mayPunch: true));
+            done += piece.LengthBytes;
+        }
+    });
 
     /// <summary>Has the storage copy at most <see cref="StepBytes"/> from another volume; false if it refused.</summary>
     public async Task<bool> TryShareAsync(long offsetBytes, VolumeSegment source)
     {
         var piece = table.FirstPiece(offsetBytes, Math.Min(StepBytes, source.LengthBytes));
-        if (!mayWrite())
-        {
-            throw Fenced();
-        }
-        return piece.LengthBytes == source.LengthBytes && await piece.Device.TryCopyAsync(piece.DeviceOffsetBytes, source);
+        return piece.LengthBytes == source.LengthBytes && await Fenced(piece).TryCopyAsync(piece.DeviceOffsetBytes, source);
     }
 
     public Task FlushAsync() => ExplainAsync(() => Task.WhenAll(table.Devices.Select(device => device.FlushAsync().AsTask())));
 
-    /// <param name="change">Receives a piece of the range, and the number of bytes before it.</param>
-    Task ChangeAsync(long offsetBytes, long lengthBytes, Func<VolumeSegment, long, ValueTask> change) => ExplainAsync(async () =>
-    {
-        for (var done = 0L; done < lengthBytes;)
-        {
-            var piece = table.FirstPiece(offsetBytes + done, Math.Min(StepBytes, lengthBytes - done));
-            await requests.RunAsync(() => mayWrite() ? change(piece, done) : throw Fenced());
-            done += piece.LengthBytes;
-        }
-    });
-
-    Refusal Fenced() => Refusal.NotLeader($"volume {target.Volume} was not written: this host is no longer the SPM.");
+    /// <summary>Checks the fence, and returns the device for the write that follows at once.</summary>
+    IDataDevice Fenced(VolumeSegment piece) =>
+        mayWrite() ? piece.Device : throw Refusal.NotLeader($"volume {target.Volume} was not written: this host is no longer the SPM.");
 
     async Task ExplainAsync(Func<Task> act)
     {

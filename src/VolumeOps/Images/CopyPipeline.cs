@@ -2,16 +2,20 @@ namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Copies a disk with several pieces in flight, so that reads, the network, hashing and writes overlap.</summary>
 /// <param name="buffers">
-/// <see cref="BufferBytes"/> of memory that suits direct I/O. If it is empty, the pipeline allocates arrays. Those are reused only within
-/// one copy, because a cancelled read may still write to its buffer.
+/// Memory that suits direct I/O, of which each piece gets an equal part. If it is empty, the pipeline allocates arrays. Those are reused
+/// only within one copy, because a cancelled read may still write to its buffer.
 /// </param>
 sealed class CopyPipeline(CancellationToken stop, Memory<byte> buffers = default) : IAsyncDisposable
 {
     public const int BufferBytes = Depth * DiskPiece.MaxBytes;
 
+    /// <summary>For a copy in which each piece costs a request to another process.</summary>
+    public const int LargeBufferBytes = 4 * BufferBytes;
+
     const int Depth = 4;
 
     readonly Queue<(Task Done, Memory<byte> Buffer)> inFlight = [];
+    readonly int pieceBytes = buffers.IsEmpty ? DiskPiece.MaxBytes : buffers.Length / Depth;
     Task last = Task.CompletedTask;
 
     /// <inheritdoc cref="AddAsync"/>
@@ -27,7 +31,7 @@ sealed class CopyPipeline(CancellationToken stop, Memory<byte> buffers = default
     /// <param name="ordered">The second step, which runs for a piece only after it has succeeded for all earlier ones.</param>
     public async Task AddAsync(IEnumerable<DiskRun> runs, PieceStep concurrent, PieceStep ordered)
     {
-        foreach (var group in DiskPiece.Group(runs))
+        foreach (var group in DiskPiece.Group(runs, pieceBytes))
         {
             var (oldest, buffer) = inFlight.Count == Depth ? inFlight.Dequeue() : (Task.CompletedTask, NextBuffer());
             await oldest;
@@ -45,7 +49,7 @@ sealed class CopyPipeline(CancellationToken stop, Memory<byte> buffers = default
         }
     }
 
-    Memory<byte> NextBuffer() => buffers.IsEmpty ? default : buffers.Slice(inFlight.Count * DiskPiece.MaxBytes, DiskPiece.MaxBytes);
+    Memory<byte> NextBuffer() => buffers.IsEmpty ? default : buffers.Slice(inFlight.Count * pieceBytes, pieceBytes);
 
     /// <summary>Waits for all pieces, and throws the error of the first one that failed.</summary>
     public async Task CompleteAsync()

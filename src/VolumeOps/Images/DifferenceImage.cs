@@ -31,8 +31,16 @@ sealed class DifferenceImage(Qcow2Writer image, IReadOnlyList<DiskRun> runs)
         {
             foreach (var (run, data) in piece.Parts())
             {
-                await (run.Zero ? image.ZeroAsync(run.Start, run.Length, stop)
-                    : Compares ? CompareAsync(run.Start, data, stop) : StoreAsync(run.Start, data, stop));
+                if (run.Zero)
+                {
+                    await image.ZeroAsync(run.Start, run.Length, stop);
+                }
+                // The buffers for the comparison and the compression are smaller than a large piece.
+                for (var at = 0; at < data.Length; at += DiskPiece.MaxBytes)
+                {
+                    var part = data[at..Math.Min(at + DiskPiece.MaxBytes, data.Length)];
+                    await (Compares ? CompareAsync(run.Start + at, part, stop) : StoreAsync(run.Start + at, part, stop));
+                }
             }
             progress.Report((double)piece.End / image.SizeBytes);
         }, stop, buffers);

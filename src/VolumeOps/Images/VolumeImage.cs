@@ -1,3 +1,4 @@
+using OvirtSpm.VolumeOps.Copies;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Images;
@@ -11,8 +12,16 @@ public sealed class VolumeImage(SegmentTable table, IDisposable? owner = null) :
 
     public long SizeBytes => table.AllocatedBytes;
 
+    /// <summary>Set for a copy, whose reads share the devices with guests.</summary>
+    internal RequestLimit? Limit { get; init; }
+
     public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
+        if (Limit is not null)
+        {
+            await Limit.RunAsync(buffer.Length, (at, length) => ReadSectorsAsync(offsetBytes + at, buffer.Slice(at, length)));
+            return;
+        }
         while (buffer.Length > 0)
         {
             var part = buffer[..Math.Min(buffer.Length, LongestRead)];

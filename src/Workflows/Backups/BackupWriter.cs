@@ -40,7 +40,9 @@ sealed record BackupWriter(bool Compresses = false, long BytesPerSecond = 0)
             {
                 image.Expect(copy.Changes.Select(run => (run.Start, run.Length, run.Zero)));
             }
-            await copy.WriteAsync(ReadAsync, progress, stop, disk.Buffers);
+            // Large pieces would turn a limited rate into bursts.
+            var isLimited = BytesPerSecond > 0 && !disk.Buffers.IsEmpty;
+            await copy.WriteAsync(ReadAsync, progress, stop, isLimited ? disk.Buffers[..CopyPipeline.BufferBytes] : disk.Buffers);
             file.Flush(flushToDisk: true);
             hash = image.Sha256;
         }

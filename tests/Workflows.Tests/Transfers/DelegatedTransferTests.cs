@@ -156,7 +156,7 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
         Assert.Null(SharedMemory.TryOpen(memory.Address with { Descriptor = (int)file.DangerousGetHandle() }));
 
         var channel = (await atSpm.OpenChannelAsync(upload.Transfer, memory.Address)).Channel;
-        foreach (var offset in new[] { -1, CopyPipeline.BufferBytes - 511, int.MaxValue })
+        foreach (var offset in new[] { -1, memory.Memory.Length - 511, int.MaxValue })
         {
             var refused = await Assert.ThrowsAsync<Refusal>(() => atSpm.UseChannelAsync(channel, [new(0, 512, Zero: false)], offset));
             Assert.Equal(RefusalCode.Invalid, refused.Code);
