@@ -7,8 +7,8 @@ namespace OvirtSpm.Linux;
 /// <param name="access">The access mode of open(2).</param>
 sealed class DirectTwin(SafeFileHandle file, int access) : IDisposable
 {
-    /// <summary>A smaller request gains more from the cache's readahead and writeback than its copy costs.</summary>
-    const int LeastBytes = 1 << 20;
+    /// <summary>Less gains more from the cache than its copy costs. More would delay the guests, if the file shares their storage.</summary>
+    public const int RequestBytes = 1 << 20;
 
     readonly Lazy<SafeFileHandle?> direct = new(() =>
     {
@@ -21,7 +21,7 @@ sealed class DirectTwin(SafeFileHandle file, int access) : IDisposable
     {
         var isAligned = MemoryMarshal.TryGetMemoryManager(buffer, out AlignedBuffer? _, out var start, out var length)
             && (offsetBytes | (long)start | (long)length) % AlignedBuffer.Alignment == 0;
-        return isAligned && buffer.Length >= LeastBytes ? direct.Value : null;
+        return isAligned && buffer.Length >= RequestBytes ? direct.Value : null;
     }
 
     public void Dispose()

@@ -65,7 +65,8 @@ public sealed class ImageFile : IImageFile
     {
         for (var done = 0; done < buffer.Length;)
         {
-            var count = RandomAccess.Read(direct.For(offsetBytes + done, buffer[done..]) ?? handle, buffer.Span[done..], offsetBytes + done);
+            var part = buffer.Slice(done, Math.Min(DirectTwin.RequestBytes, buffer.Length - done));
+            var count = RandomAccess.Read(direct.For(offsetBytes + done, part) ?? handle, part.Span, offsetBytes + done);
             done += count > 0 ? count : throw new IOException(
                 $"{path} was truncated while being read: {buffer.Length - done} bytes at {offsetBytes + done} are missing.");
         }

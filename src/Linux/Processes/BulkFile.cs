@@ -19,10 +19,17 @@ sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path,
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var uncached = (direct ??= new DirectTwin(SafeFileHandle, O_WRONLY)).For(Position, buffer);
-        RandomAccess.Write(uncached ?? SafeFileHandle, buffer.Span, Position);
-        Position += buffer.Length;
-        if (uncached is null && (dirtyBytes += buffer.Length) >= WindowBytes)
+        direct ??= new DirectTwin(SafeFileHandle, O_WRONLY);
+        while (buffer.Length > 0)
+        {
+            var part = buffer[..Math.Min(DirectTwin.RequestBytes, buffer.Length)];
+            var uncached = direct.For(Position, part);
+            RandomAccess.Write(uncached ?? SafeFileHandle, part.Span, Position);
+            Position += part.Length;
+            dirtyBytes += uncached is null ? part.Length : 0;
+            buffer = buffer[part.Length..];
+        }
+        if (dirtyBytes >= WindowBytes)
         {
             dirtyBytes = 0;
             Evict(SafeFileHandle);
