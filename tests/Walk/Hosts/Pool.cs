@@ -86,6 +86,10 @@ sealed class Pool(string program, Layout layout)
             Retry.Run($"create {domain}", () => Clients.Run(Hosts[0],
                 $"domain create --domain {Location(domain)} --uuid {Uuid(domain)} --io-timeout {IoTimeout.Seconds} --watchdog-timeout 0 "
                 + (IsBlock(domain) ? $"--extent-size {ExtentBytes} --takeover {layout.Takeover} --wipe" : "--kind file")));
+            if (IsBlock(domain))
+            {
+                LeaveStaleData(domain);
+            }
             Hosts.ForEach(host => Background.Start(host.Nodes[domain].Supervise));
         })));
         foreach (var host in Hosts)
@@ -105,6 +109,18 @@ sealed class Pool(string program, Layout layout)
            from route in (string[])["status", "hosts", "volumes", "tasks", "guests", "guest-tasks", "journal", "events"]
            select Background.Start(() => File.WriteAllText($"logs/{node}.{route}.json", $"{node.Get(route)}")),
     ], TimeSpan.FromSeconds(5));
+
+    /// <summary>Leaves a deleted volume's data in the first free extents. No new disk may ever show it.</summary>
+    void LeaveStaleData(string domain)
+    {
+        var (file, place) = (Path.GetFullPath($"tmp/stale-{domain}"), $"--domain {Location(domain)}");
+        var bytes = new byte[128 << 20];
+        Array.Fill(bytes, (byte)0xEE);
+        File.WriteAllBytes(file, bytes);
+        Retry.Run($"fill {domain}", () => Clients.Run(Hosts[0], $"volume import {file} --format raw --as raw --alias stale {place}"));
+        Retry.Run($"empty {domain}", () => Clients.Run(Hosts[0], $"volume delete stale {place}"));
+        File.Delete(file);
+    }
 
     static void SetEnvironment()
     {
