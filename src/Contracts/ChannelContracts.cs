@@ -28,7 +28,7 @@ public static class DelegationSteps
     /// <summary>The image is complete and durable, and the host has cleared its map entry.</summary>
     public const string Complete = "complete";
 
-    /// <summary>The host has stopped writing and cleared its map entry, so the upload can be rolled back.</summary>
+    /// <summary>Cancels the transfer. The writer of an upload has stopped and cleared its map entry.</summary>
     public const string Abandon = "abandon";
 }
 

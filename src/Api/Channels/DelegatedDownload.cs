@@ -18,5 +18,7 @@ sealed class DelegatedDownload(IRawDisk disk, DelegationStep ask) : IChannelDisk
         }
     }
 
+    public Task AbandonAsync() => ask(DelegationSteps.Abandon);
+
     public ValueTask DisposeAsync() => disk.DisposeAsync();
 }

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Tasks;
 using OvirtSpm.Coordination;
 using OvirtSpm.VolumeOps.Copies;
 
@@ -9,8 +10,8 @@ sealed class DelegatedUpload(long sizeBytes, DelegationStep ask, Func<bool> hold
     /// <summary>How often the SPM learns of the progress, and this host of a cancellation.</summary>
     static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The channel has the idle limit.</summary>
-    readonly Upload upload = new(sizeBytes, TimeSpan.MaxValue, clock);
+    /// <summary>The reports keep the SPM's session open, so the idle limit applies here.</summary>
+    readonly Upload upload = new(sizeBytes, NodeTransfers.IdleLimit, clock);
     readonly CancellationTokenSource ending = new();
     Task running = Task.CompletedTask;
 
@@ -43,10 +44,15 @@ sealed class DelegatedUpload(long sizeBytes, DelegationStep ask, Func<bool> hold
         return running;
     });
 
-    public async ValueTask DisposeAsync()
+    public async Task AbandonAsync()
     {
         ending.Cancel();
         await Task.WhenAny(running);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await AbandonAsync();
         ending.Dispose();
     }
 

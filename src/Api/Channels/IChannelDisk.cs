@@ -10,4 +10,7 @@ interface IChannelDisk : IAsyncDisposable
 
     /// <summary>Called after the last piece, before the client finishes the transfer at the SPM.</summary>
     Task CompleteAsync() => Task.CompletedTask;
+
+    /// <summary>Cancels the transfer of a command that has died, so that the SPM need not wait for its idle limit.</summary>
+    Task AbandonAsync();
 }

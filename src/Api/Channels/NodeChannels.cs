@@ -11,8 +11,6 @@ sealed class NodeChannels(
 {
     const int MaxOpen = 64;
 
-    static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
-
     readonly ConcurrentDictionary<string, Channel> open = [];
 
     public async Task<ChannelReply> OpenAsync(string transfer, ChannelRequest request)
@@ -23,7 +21,7 @@ sealed class NodeChannels(
         }
         try
         {
-            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", IdleLimit, clock));
+            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", TimeSpan.MaxValue, clock));
             var id = $"{Guid.NewGuid()}";
             open[id] = channel;
             channel.Running = RunAsync(id, channel);
@@ -68,7 +66,7 @@ sealed class NodeChannels(
     {
         if (await node.RedirectToLeaderAsync() is not { } spm)
         {
-            return new SpmDisk(node.Transfers, node.Transfers.Get(transfer));
+            return new SpmDisk(node, node.Transfers.Get(transfer));
         }
         return await (onOtherHost ?? throw Refusal.Conflict("only the SPM can move this data.")).OpenAsync(spm, transfer);
     }
@@ -79,9 +77,13 @@ sealed class NodeChannels(
         {
             await channel.Session.RunAsync(channel.Disk, () => channel.Memory.IsInUse, channel.Closing.Token);
         }
-        catch (Exception ended) when (ended is Refusal or OperationCanceledException)
+        catch (OperationCanceledException)
         {
-            // The client has closed the channel, has exited, or is idle.
+            // The client has closed the channel, and ends the transfer itself.
+        }
+        catch (Refusal)
+        {
+            await AbandonAsync(channel.Disk);
         }
         finally
         {
@@ -91,8 +93,20 @@ sealed class NodeChannels(
         }
     }
 
+    static async Task AbandonAsync(IChannelDisk disk)
+    {
+        try
+        {
+            await disk.AbandonAsync();
+        }
+        catch (Refusal)
+        {
+            // The transfer has ended already, or ends at the SPM's idle limit.
+        }
+    }
+
     Channel Find(string id) => open.GetValueOrDefault(id) ?? throw Refusal.Unavailable(
-        "this host's node has closed the transfer, because it was restarted or the command was idle for too long. Start again.");
+        "this host's node has lost the transfer, because it was stopped or restarted. Start again.");
 
     sealed record Channel(IChannelDisk Disk, ISharedMemory Memory, DiskSession<IChannelDisk> Session)
     {

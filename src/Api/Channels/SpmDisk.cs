@@ -1,13 +1,15 @@
 namespace OvirtSpm.Api.Channels;
 
 /// <summary>A transfer on the SPM's own host.</summary>
-sealed class SpmDisk(IDiskTransfers transfers, TransferReply transfer) : IChannelDisk
+sealed class SpmDisk(INodeService node, TransferReply transfer) : IChannelDisk
 {
     public long SizeBytes => transfer.SizeBytes;
 
     public Task TransferAsync(DiskPiece piece) => transfer.Kind == "upload"
-        ? transfers.Upload(transfer.Transfer).WriteAsync(piece, CancellationToken.None)
-        : piece.ForDataAsync(transfers.Download(transfer.Transfer).ReadAsync);
+        ? node.Transfers.Upload(transfer.Transfer).WriteAsync(piece, CancellationToken.None)
+        : piece.ForDataAsync(node.Transfers.Download(transfer.Transfer).ReadAsync);
+
+    public Task AbandonAsync() => Task.FromResult(node.Tasks.Cancel(transfer.Transfer));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

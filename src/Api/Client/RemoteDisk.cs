@@ -63,13 +63,11 @@ sealed class RemoteDisk(NodeClient spm, TransferReply transfer, string name) : I
         }
     });
 
-    /// <summary>Takes ownership of a memory, and offers it to the node.</summary>
-    /// <returns>The buffers for the pieces; empty if the node cannot use the memory.</returns>
-    public async Task<Memory<byte>> ShareAsync(ISharedMemory? shared)
-    {
-        await channel.TryOpenAsync(memory = shared);
-        return channel.Buffers;
-    }
+    /// <inheritdoc cref="TransferChannel.Buffers"/>
+    public Memory<byte> Buffers => channel.Buffers;
+
+    /// <summary>Takes ownership of a memory, and offers it to the node. The download then also ends if this process dies.</summary>
+    public Task ShareAsync(ISharedMemory? shared) => channel.TryOpenAsync(memory = shared);
 
     /// <remarks>After a cancellation, the request may still write to the buffer, so the caller must not reuse it.</remarks>
     public Task ReadAsync(DiskPiece piece, CancellationToken stop) => UseAsync(async () =>

@@ -33,7 +33,8 @@ static class Delegations
         return reply;
     }
 
-    public static async Task<DelegationReply> AnswerAsync(Download download, DelegationRequest request)
+    /// <param name="cancel">Cancels the download's task.</param>
+    public static async Task<DelegationReply> AnswerAsync(Download download, DelegationRequest request, Action cancel)
     {
         await download.ConfirmAsync();
         var reply = new DelegationReply(download.Session, IsUpload: false, download.SizeBytes, []);
@@ -42,6 +43,10 @@ static class Delegations
             return reply with { Layers = [.. (download.Chain ?? throw NotDelegable()).Select(layer => layer.Describe())] };
         }
         RequireSession(download.Session, request);
+        if (request.Step == DelegationSteps.Abandon)
+        {
+            cancel();
+        }
         return reply;
     }
 

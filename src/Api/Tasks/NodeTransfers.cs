@@ -13,7 +13,7 @@ namespace OvirtSpm.Api.Tasks;
 sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProvider clock) : IDiskTransfers
 {
     /// <summary>The idle timeout of uploads and downloads. An abandoned upload would otherwise keep its space and its slot.</summary>
-    static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
+    public static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
 
     /// <summary>
     /// The idle timeout of a departure. The destination sends keepalives, so silence means that it is gone and must not keep the volume
@@ -136,7 +136,7 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
 
     public Task<DelegationReply> DelegateAsync(string transfer, DelegationRequest request) => uploads.TryGetValue(transfer, out var upload)
         ? Delegations.AnswerAsync(upload, request, () => tasks.Cancel(transfer))
-        : Delegations.AnswerAsync(Download(transfer), request);
+        : Delegations.AnswerAsync(Download(transfer), request, () => tasks.Cancel(transfer));
 
     public Departure Departure(string transfer) => departures.GetValueOrDefault(transfer) ?? throw Gone(transfer);
 

@@ -75,7 +75,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             {
                 if (!uses.TryHold(volume.Uuid))
                 {
-                    throw Refusal.Conflict($"volume {volume.Name} is in use on the SPM's host; deactivate it first.");
+                    throw Refusal.Conflict(
+                        $"volume {volume.Name} is in use on the SPM's host; deactivate it first, or see 'spm task list'.");
                 }
                 var mine = VolumeUser.Of(membership, volume.Uuid, VolumeUse.Work);
                 holds.Add(mine);

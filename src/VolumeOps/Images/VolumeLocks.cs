@@ -36,7 +36,8 @@ sealed class VolumeLocks
                 if (now == Exclusive || (exclusive && now != 0))
                 {
                     mine.Release();
-                    throw Refusal.Conflict($"volume {volume} is busy with another operation; try again in a moment.");
+                    throw Refusal.Conflict(
+                        $"volume {volume} is busy with another operation; try again in a moment. 'spm task list' shows the long ones.");
                 }
                 taken[volume] = exclusive ? Exclusive : now + 1;
                 mine.Volumes.Add(volume);

@@ -1,3 +1,5 @@
+using OvirtSpm.Linux;
+
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>The download of a stopped disk. No guest can start on the disk while it is open.</summary>
@@ -26,7 +28,9 @@ sealed class HeldDisk : IAsyncDisposable
     {
         await using var node = context.Connect(disk.Url);
         var download = await node.BeginDownloadAsync(disk.Top.Volume, new RequestIds(0, Guid.NewGuid()).Next());
-        return new HeldDisk(new RemoteDisk(context.Connect(disk.Url), download, $"disk '{disk.Name}'"), download.Version, context.Clock);
+        var content = new RemoteDisk(context.Connect(disk.Url), download, $"disk '{disk.Name}'");
+        await content.ShareAsync(SharedMemory.TryCreate());
+        return new HeldDisk(content, download.Version, context.Clock);
     }
 
     /// <exception cref="Refusal">The download was closed, for example by a failover, so a guest may have written to the disk.</exception>

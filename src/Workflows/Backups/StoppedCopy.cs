@@ -1,5 +1,3 @@
-using OvirtSpm.Linux;
-
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>H13: holds all disks of a stopped guest before it copies any, so that the guest cannot start in between.</summary>
@@ -85,7 +83,6 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         var chain = plan?.Chain ?? [];
         var last = chain is [.., var newest] ? newest : null;
         IReadOnlyList<DiskRun> runs;
-        Memory<byte> buffers = default;
         if (held.Version is not null && held.Version == last?.Manifest.ContentVersion)
         {
             // No other read would show that the disk was still held together with the others.
@@ -95,7 +92,6 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         else
         {
             runs = await content.RunsAsync(stop);
-            buffers = await content.ShareAsync(SharedMemory.TryCreate());
         }
         var export = new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id);
         var state = new DiskState(disk, export, $"{Guid.NewGuid()}", taken, plan, last) { Version = held.Version };
@@ -104,7 +100,7 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
             using var former = last is null ? null : await LayeredDisk.OpenAsync(chain.Select(link => link.File), PlainFile.OpenImage);
             var source = new BackupSource(
                 content.SizeBytes, runs, piece => content.ReadAsync(piece, stop), IsIncrement: last is not null, former,
-                Compares: last is not null, buffers);
+                Compares: last is not null, content.Buffers);
             return await request.Writer.WriteAsync(source, file, progress, stop);
         });
     }

@@ -111,15 +111,19 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
         Assert.Empty(await spm.VolumesAsync());
     }
 
-    [Fact]
-    public async Task The_upload_of_a_killed_command_is_rolled_back()
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task The_transfer_of_a_killed_command_is_cancelled(bool isUpload, bool isOnSpm)
     {
-        var upload = await BeginUploadAsync();
-        await using var channel = await OpenAsync(upload);
-        await channel.PutAsync(Piece());
+        var transfer = await (isUpload ? BeginUploadAsync() : BeginDownloadAsync());
+        await using var channel = new TransferChannel(isOnSpm ? atSpm : atOther, atSpm, transfer);
+        Assert.True(await channel.TryOpenAsync(memory));
         memory.Dispose();
-        Assert.Equal("cancelled", (await spm.Tasks.GetAsync(upload.Transfer, Hang.Limit))?.State);
-        Assert.Empty(await spm.VolumesAsync());
+        Assert.Equal("cancelled", (await spm.Tasks.GetAsync(transfer.Transfer, Hang.Limit))?.State);
+        Assert.Equal(isUpload ? 0 : 1, (await spm.VolumesAsync()).Count);
     }
 
     [Fact]
@@ -135,8 +139,7 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
     [Fact]
     public async Task A_read_counts_only_while_the_SPM_has_that_download_open()
     {
-        await atSpm.AskAsync(Request("raw") with { VirtualSizeBytes = Size });
-        var download = await atSpm.BeginDownloadAsync("db", ids.Next());
+        var download = await BeginDownloadAsync();
         await using var channel = await OpenAsync(download);
         await channel.GetAsync(Piece());
         await atSpm.EndTaskAsync(download.Transfer);
@@ -168,6 +171,12 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
     CreateVolumeRequest Request(string format) => new($"{Guid.NewGuid()}", null, 0, format, "db", Request: ids.Next());
 
     Task<TransferReply> BeginUploadAsync() => atSpm.BeginUploadAsync(new UploadRequest(Size, Request("cow")));
+
+    async Task<TransferReply> BeginDownloadAsync()
+    {
+        await atSpm.AskAsync(Request("raw") with { VirtualSizeBytes = Size });
+        return await atSpm.BeginDownloadAsync("db", ids.Next());
+    }
 
     async Task<TransferChannel> OpenAsync(TransferReply transfer)
     {
