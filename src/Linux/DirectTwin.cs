@@ -7,7 +7,7 @@ namespace OvirtSpm.Linux;
 /// <param name="access">The access mode of open(2).</param>
 sealed class DirectTwin(SafeFileHandle file, int access) : IDisposable
 {
-    /// <summary>Less gains more from the cache than its copy costs. More would delay the guests, if the file shares their storage.</summary>
+    /// <summary>A smaller request is faster through the cache. A larger one would delay guests on the same storage.</summary>
     public const int RequestBytes = 1 << 20;
 
     readonly Lazy<SafeFileHandle?> direct = new(() =>

@@ -15,7 +15,8 @@ sealed class ServedFile : IAsyncDisposable
 
     readonly ScratchDirectory own;
 
-    ServedFile(ScratchDirectory own, IServedVolume served, DiskFormat format) => (this.own, this.served, this.format) = (own, served, format);
+    ServedFile(ScratchDirectory own, IServedVolume served, DiskFormat format) =>
+        (this.own, this.served, this.format) = (own, served, format);
 
     /// <summary>The working directory for QEMU's tools.</summary>
     public string Directory => own.Path;

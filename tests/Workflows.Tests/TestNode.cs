@@ -40,10 +40,10 @@ sealed class TestNode : INodeService
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         listener.Listen();
         Url = $"http://{listener.LocalEndPoint}";
+        Channels = new NodeChannels(this, onOtherHost, memory => SharesMemory ? SharedMemory.TryOpen(memory) : null, TimeProvider.System);
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])),
-            Channels = new NodeChannels(this, onOtherHost, SharedMemory.TryOpen, TimeProvider.System),
+            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])), Channels = Channels,
         });
     }
 
@@ -53,6 +53,11 @@ sealed class TestNode : INodeService
 
     /// <summary>Makes this node follow another one, for the requests that only the SPM serves.</summary>
     public string? SpmUrl { get; set; }
+
+    public IChannels Channels { get; }
+
+    /// <summary>Off by default, because the tests that interrupt a command at each request would take much longer.</summary>
+    public bool SharesMemory { get; set; }
 
     public TestTerm Term { get; private set; } = null!;
 

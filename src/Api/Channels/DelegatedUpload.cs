@@ -50,11 +50,7 @@ sealed class DelegatedUpload(long sizeBytes, DelegationStep ask, Func<bool> hold
         await Task.WhenAny(running);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await AbandonAsync();
-        ending.Dispose();
-    }
+    public async ValueTask DisposeAsync() => await AbandonAsync();
 
     async Task RunAsync(HeldVolume held)
     {

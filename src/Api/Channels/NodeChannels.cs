@@ -60,7 +60,11 @@ sealed class NodeChannels(
         }
     }
 
-    public Task CloseAllAsync() => Task.WhenAll(open.Keys.Select(CloseAsync));
+    public Task AbandonAllAsync() => Task.WhenAll(open.Select(async one =>
+    {
+        await AbandonAsync(one.Value.Disk);
+        await CloseAsync(one.Key);
+    }));
 
     async Task<IChannelDisk> OpenDiskAsync(string transfer)
     {

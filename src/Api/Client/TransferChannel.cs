@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Moves the data of a transfer: through memory that is shared with this host's node if possible, and otherwise over HTTP.</summary>
+/// <summary>Moves the data of a transfer: through memory that is shared with this host's node, or else over HTTP.</summary>
 /// <param name="asked">The node that the command was addressed to.</param>
 sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply transfer) : IAsyncDisposable
 {
@@ -35,7 +35,8 @@ sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply tra
         }
     }
 
-    public Task PutAsync(DiskPiece piece) => OffsetOf(piece) is { } offset ? TransferAsync(piece.Runs, offset) : spm.PutAsync(transfer, piece);
+    public Task PutAsync(DiskPiece piece) =>
+        OffsetOf(piece) is { } offset ? TransferAsync(piece.Runs, offset) : spm.PutAsync(transfer, piece);
 
     public Task GetAsync(DiskPiece piece) =>
         OffsetOf(piece) is { } offset ? TransferAsync(piece.Runs.Where(run => !run.Zero), offset) : spm.GetAsync(transfer, piece);

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
@@ -11,25 +10,19 @@ static class ChannelRoutes
 
     public static void Map(WebApplication app, INodeService node, IChannels? channels)
     {
-        app.Lifetime.ApplicationStopping.Register(() => channels?.CloseAllAsync().Wait(StopLimit));
+        app.Lifetime.ApplicationStopping.Register(() => channels?.AbandonAllAsync().Wait(StopLimit));
         app.MapPost("/v1/transfers/{transfer}/channels", Role.Operator, "open a channel for transfer {transfer}",
-            (string transfer, ChannelRequest request, HttpContext http) => AsData(http).OpenAsync(transfer, request));
+            (string transfer, ChannelRequest request) => Channels().OpenAsync(transfer, request));
         app.MapPost("/v1/channels/{channel}/content", Role.Operator, "use channel {channel}",
-            (string channel, string ranges, int offset, HttpContext http) =>
-                AnswerAsync(channel, AsData(http).TransferAsync(channel, ranges, offset)));
+            (string channel, string ranges, int offset) => AnswerAsync(channel, Channels().TransferAsync(channel, ranges, offset)));
         app.MapPost("/v1/channels/{channel}/finish", Role.Operator, "finish channel {channel}",
-            (string channel, HttpContext http) => AnswerAsync(channel, AsData(http).CompleteAsync(channel)));
+            (string channel) => AnswerAsync(channel, Channels().CompleteAsync(channel)));
         app.MapDelete("/v1/channels/{channel}", Role.Operator, "close channel {channel}",
-            (string channel, HttpContext http) => AnswerAsync(channel, AsData(http).CloseAsync(channel)));
+            (string channel) => AnswerAsync(channel, Channels().CloseAsync(channel)));
         app.MapPost("/v1/transfers/{transfer}/delegation", Role.Member, "move the data of transfer {transfer}",
             (string transfer, DelegationRequest request) => node.Transfers.DelegateAsync(transfer, request));
 
-        // Like the writes of disk data, these requests are part of a transfer whose start and end the audit log has.
-        IChannels AsData(HttpContext http)
-        {
-            Audit.Suppress(http);
-            return channels ?? throw Refusal.Conflict("this node has no channels.");
-        }
+        IChannels Channels() => channels ?? throw Refusal.Conflict("this node has no channels.");
     }
 
     static async Task<ChannelReply> AnswerAsync(string channel, Task work)

@@ -16,5 +16,6 @@ interface IChannels
     /// <summary>Returns when the channel has released its volume. An upload that this host has not completed is rolled back.</summary>
     Task CloseAsync(string id);
 
-    Task CloseAllAsync();
+    /// <summary>Cancels the transfers of all channels, because their commands cannot reach the SPM once this node has stopped.</summary>
+    Task AbandonAllAsync();
 }

@@ -16,7 +16,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     static readonly string[] refused =
     [
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
-        "postChannelFinish", "postTransferDelegation",
+        "postChannelFinish", "deleteChannel", "postTransferDelegation",
     ];
 
     readonly CancellationTokenSource ended = new();

@@ -37,7 +37,7 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
         var maps = new ActivationMaps(domain, OtherHost, TestDomain.ThisMachine with { MachineId = Guid.NewGuid() });
         other = await TestNode.StartAsync(onOtherHost: new TransferDelegate(
             new DelegatedLun(domain, maps, () => 1, ImagerOf(domain)), _ => atSpm, () => holdsHostId, TimeProvider.System));
-        other.SpmUrl = spm.Url;
+        (other.SpmUrl, other.SharesMemory, spm.SharesMemory) = (spm.Url, true, true);
         atOther = new NodeClient(other.Url);
     }
 
@@ -124,6 +124,15 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
         memory.Dispose();
         Assert.Equal("cancelled", (await spm.Tasks.GetAsync(transfer.Transfer, Hang.Limit))?.State);
         Assert.Equal(isUpload ? 0 : 1, (await spm.VolumesAsync()).Count);
+    }
+
+    [Fact]
+    public async Task A_node_that_stops_cancels_its_downloads()
+    {
+        var download = await BeginDownloadAsync();
+        await using var channel = await OpenAsync(download);
+        await other.Channels.AbandonAllAsync();
+        Assert.Equal("cancelled", (await spm.Tasks.GetAsync(download.Transfer, Hang.Limit))?.State);
     }
 
     [Fact]

@@ -161,7 +161,8 @@ public sealed class NewDiskTests : IDisposable
             List<Func<Task>> requests = [];
             for (var at = 0; at < Size;)
             {
-                var (start, length) = (at, Math.Min(Size - at, random.Next(3) == 0 ? 4096 * random.Next(1, 60) : random.Next(1, 3 * Cluster)));
+                var wanted = random.Next(3) == 0 ? 4096 * random.Next(1, 60) : random.Next(1, 3 * Cluster);
+                var (start, length) = (at, Math.Min(Size - at, wanted));
                 var piece = expected.AsMemory(start, length);
                 at += length;
                 if (round > 0 && random.Next(2) == 0)

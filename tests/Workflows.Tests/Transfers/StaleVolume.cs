@@ -65,8 +65,9 @@ sealed class StaleVolume : IExtentSpace
         await File.WriteAllBytesAsync(path, bytes);
     }
 
-    Task<IReadOnlyList<SegmentReply>> GrowAsync(long bytes) =>
-        IsPoolFull ? throw Refusal.NoSpace("the pool is full.") : Task.FromResult<IReadOnlyList<SegmentReply>>(Segments = SegmentsFor(bytes));
+    Task<IReadOnlyList<SegmentReply>> GrowAsync(long bytes) => IsPoolFull
+        ? throw Refusal.NoSpace("the pool is full.")
+        : Task.FromResult<IReadOnlyList<SegmentReply>>(Segments = SegmentsFor(bytes));
 
     static List<SegmentReply> SegmentsFor(long bytes) =>
     [
