@@ -73,6 +73,10 @@ sealed class CellImages(ILun lun) : IImageTool
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         var cells = await ReadAsync(chain);
+        if (target.Format == VolumeFormat.Cow)
+        {
+            await lun.Data.WriteAsync(target.Segments[0].PvOffsetBytes, MarkingImager.Mark);
+        }
         await ChangeAsync(target.Segments, block => cells.CopyTo(block[Cells..]));
     }
 

@@ -212,7 +212,7 @@ sealed class MarkingImager(ILun lun) : IVolumeImager
 
     public IImageTool Content => content;
 
-    public IImageTransfer Transfer { get; set; } = new ScriptedTransfer();
+    public IImageTransfer Transfer { get => new MarkingTransfer(this, field); set; } = new ScriptedTransfer();
 
     public static readonly byte[] Mark = [.. Header(), .. Enumerable.Repeat((byte)0x5A, 4096 - 112)];
 

@@ -60,6 +60,10 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
             var block = await BlockAsync(layer);
             cells = [.. cells.Select((cell, index) => cell > 0 ? cell : block[Cells + index])];
         }
+        if (target.Format == VolumeFormat.Cow)
+        {
+            await CreateCowAsync(target.Volume, target.Segments, target.CapacityBytes, mayWrite);
+        }
         await ChangeAsync(target.Volume, target.Segments, mayWrite, block => cells.CopyTo(block[Cells..]));
     }
 
