@@ -66,6 +66,25 @@ public sealed class FullShareTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task An_upload_is_rolled_back_when_it_reaches_the_reserve()
+    {
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        var free = (await spm.Domain.Share.SpaceAsync()).FreeBytes;
+        await spm.AskAsync(new SpaceRequest(ReserveMib: free / MiB - 6));
+        var upload = new Upload(32 * MiB, TimeSpan.FromHours(1), TimeProvider.System);
+        var importing = spm.Pool.UploadVolumeAsync(new($"{Guid.NewGuid()}", null, 0, "cow", null), upload, new Progress<double>(), default);
+        await await Task.WhenAny(upload.Opened, importing);
+
+        await upload.WriteAsync(0, Enumerable.Repeat((byte)7, 8 << 20).ToArray(), default);
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => importing.WaitAsync(Hang.Limit));
+        Assert.Contains("reserved for running guests", refused.Message, StringComparison.Ordinal);
+        Assert.Empty(await share.ListAsync());
+        await spm.StopAsync();
+    }
+
     [Theory, InlineData("tmpfs"), InlineData("ext4")]
     public async Task F4_deletions_and_takeovers_work_although_another_program_takes_every_free_block(string fileSystem)
     {

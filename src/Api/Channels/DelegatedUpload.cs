@@ -36,7 +36,12 @@ sealed class DelegatedUpload(long sizeBytes, DelegationStep ask, Func<bool> hold
         running = RunAsync(held);
     }
 
-    public Task TransferAsync(DiskPiece piece) => ExplainAsync(() => upload.WriteAsync(piece, ending.Token));
+    public Task TransferAsync(DiskPiece piece) => ExplainAsync(async () =>
+    {
+        await upload.WriteAsync(piece, ending.Token);
+        // In a directory, the SPM ends an upload that reaches the reserve. The next report would come too late for that.
+        await ask(DelegationSteps.Confirm, upload.Progress.ReceivedBytes);
+    });
 
     public Task CompleteAsync() => ExplainAsync(() =>
     {

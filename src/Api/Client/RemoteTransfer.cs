@@ -200,22 +200,28 @@ sealed class RemoteTransfer(
         {
             // Ctrl-C also kills the tools that read the file, and 'spm task cancel' removes the transfer. Report the cancellation, not the
             // resulting error.
-            var cancelled = stop.IsCancellationRequested || await StateAsync(spm, transfer) is "cancelling" or "cancelled";
+            var cancelled = stop.IsCancellationRequested || await FindAsync(spm, transfer) is { State: "cancelling" or "cancelled" };
             await spm.EndTaskAsync(transfer);
-            if (cancelled && await StateAsync(spm, transfer) == "cancelled")
+            var ended = await FindAsync(spm, transfer);
+            if (cancelled && ended?.State == "cancelled")
             {
                 throw new WorkCancelledException("the transfer was cancelled and rolled back.");
+            }
+            if (ended is { Code: nameof(RefusalCode.NoSpace), Error: { } cause })
+            {
+                // The SPM has stopped the upload at the reserve, and this client has only found it closed.
+                throw Refusal.NoSpace(cause);
             }
             throw;
         }
     }
 
     /// <returns>Null if the query fails.</returns>
-    static async Task<string?> StateAsync(NodeClient spm, string transfer)
+    static async Task<TaskReply?> FindAsync(NodeClient spm, string transfer)
     {
         try
         {
-            return (await spm.TaskAsync(transfer)).State;
+            return await spm.TaskAsync(transfer);
         }
         catch (Refusal)
         {

@@ -26,6 +26,16 @@ sealed class FileFilling(FileWork work, IVolumeImager imager, bool isPreallocate
                 ? new ParentName(below.Name, below.Slot!.Format, wanted.HasSubclusters(work.Rules)) : null;
             await imager.CreateCowAsync(wanted.Name, target.Segments, wanted.CapacityBytes, work.MayWrite, parent);
         }
+        // A preallocated file has all of its space already.
+        await (isPreallocated
+            ? CopyAsync(target, path, origin, progress, stop)
+            : work.FillAboveReserveAsync(cancel => CopyAsync(target, path, origin, progress, cancel), stop));
+        // The contents must be durable before the rename that publishes them.
+        await work.Space.FlushAsync(wanted.Name);
+    }
+
+    async Task CopyAsync(ImageLayer target, string path, ImageOrigin origin, IProgress<double> progress, CancellationToken stop)
+    {
         switch (origin)
         {
             case ImageOrigin.CopyOf { Chain: var chain }:
@@ -45,8 +55,6 @@ sealed class FileFilling(FileWork work, IVolumeImager imager, bool isPreallocate
                 }
                 break;
         }
-        // The contents must be durable before the rename that publishes them.
-        await work.Space.FlushAsync(wanted.Name);
     }
 
     /// <summary>Copies a moved volume byte for byte, and truncates any space that an LV had beyond the end of the image.</summary>

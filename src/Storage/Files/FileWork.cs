@@ -205,7 +205,14 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public override async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(await term.Share.SpaceAsync(), Rules, promisedBytes: 0);
 
-    public override async Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop)
+    public override Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop) =>
+        CopyWhileAsync(now => now.MaintenanceBytes >= 0, copy, stop);
+
+    /// <summary>Cancels the filling of a new volume when it reaches the reserve. Its size is not known in advance.</summary>
+    public Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, CancellationToken stop) =>
+        Rules is { ReservePercent: 0, ReserveMib: 0 } ? fill(stop) : CopyWhileAsync(now => now.FreeBytes >= now.ReserveBytes, fill, stop);
+
+    async Task CopyWhileAsync(Func<PoolSpace, bool> hasRoom, Func<CancellationToken, Task> copy, CancellationToken stop)
     {
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var copying = copy(cancel.Token);
@@ -213,7 +220,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         {
             while (await Task.WhenAny(copying, Task.Delay(SpacePoll, clock, CancellationToken.None)) != copying)
             {
-                if (await SpaceAsync() is { MaintenanceBytes: < 0 } now)
+                if (await SpaceAsync() is var now && !hasRoom(now))
                 {
                     throw Refusal.NoSpace($"the copy was stopped: {MaintenanceSpace.Describe(now)}");
                 }
