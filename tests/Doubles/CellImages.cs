@@ -73,7 +73,7 @@ sealed class CellImages(ILun lun) : IImageTool
     public async Task CopyAsync(IReadOnlyList<ImageLayer> chain, ImageLayer target, GrowLayer? grow, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {
         var cells = await ReadAsync(chain);
-        if (target.Format == VolumeFormat.Cow)
+        if (target is { Format: VolumeFormat.Cow, IsBlank: true })
         {
             await lun.Data.WriteAsync(target.Segments[0].PvOffsetBytes, MarkingImager.Mark);
         }

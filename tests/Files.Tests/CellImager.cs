@@ -60,7 +60,7 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
             var block = await BlockAsync(layer);
             cells = [.. cells.Select((cell, index) => cell > 0 ? cell : block[Cells + index])];
         }
-        if (target.Format == VolumeFormat.Cow)
+        if (target is { Format: VolumeFormat.Cow, IsBlank: true })
         {
             await CreateCowAsync(target.Volume, target.Segments, target.CapacityBytes, mayWrite);
         }
