@@ -19,7 +19,7 @@ sealed class Isolation
     /// <summary>How long a preferred host waits after its isolation before it requests the role, in case the network fails again.</summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
-    TimeSpan? since, last, keptUntil;
+    TimeSpan? since, last, keptUntil, givenAt;
     ulong? givenAway;
     NetworkView? seen;
 
@@ -42,13 +42,18 @@ sealed class Isolation
     }
 
     /// <param name="epoch">The new epoch. If it directly follows the one that this host gave up, no other host took the role.</param>
-    public void BeginTerm(TimeSpan now, ulong epoch) => keptUntil = IsCutOff || epoch == givenAway + 1 ? now + RetryDelay : null;
+    public void BeginTerm(TimeSpan now, ulong epoch)
+    {
+        // If the network returned just as this host stepped down, it took the role back before the others had their turn.
+        var wasDeclined = epoch == givenAway + 1 && now - givenAt >= StepDownDelay;
+        keptUntil = IsCutOff || wasDeclined ? now + RetryDelay : null;
+    }
 
     /// <returns>Why the SPM should step down; null if it should not.</returns>
     public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil ? null
         : $"this host reaches {seen!.Reached} of {seen.Others} other hosts over the network, and another host reaches {seen.MostReachedElsewhere}";
 
-    public void GiveAway(ulong epoch) => givenAway = epoch;
+    public void GiveAway(TimeSpan now, ulong epoch) => (givenAt, givenAway) = (now, epoch);
 
     /// <summary>No host has acquired the lease since this one stepped down. This host then takes it back, even in maintenance.</summary>
     public bool IsUntaken(ulong version) => version == givenAway;

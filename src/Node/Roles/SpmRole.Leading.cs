@@ -137,7 +137,7 @@ sealed partial class SpmRole
                 // R23: keep the role while another program holds a host id, because no host could acquire it again, including this one.
                 if (isolation.WhyStepDown(Now) is { } cutOff && membership.ForeignHosts().Count == 0)
                 {
-                    isolation.GiveAway(epoch);
+                    isolation.GiveAway(Now, epoch);
                     leaving = new Departure(new HandOverOrder(null, cutOff), null);
                     break;
                 }

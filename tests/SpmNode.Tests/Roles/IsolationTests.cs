@@ -54,11 +54,23 @@ public sealed class IsolationTests
     }
 
     [Fact]
+    public void A_role_that_was_taken_back_at_once_is_given_up_at_the_next_isolation()
+    {
+        Look(alone, 10);
+        isolation.GiveAway(now, 7);
+        Look(whole, 1);
+        isolation.BeginTerm(now, 8);
+        Look(alone, 10);
+        Assert.NotNull(isolation.WhyStepDown(now));
+    }
+
+    [Fact]
     public void A_role_that_nobody_else_took_stays_for_a_while_also_when_the_network_flickers()
     {
         Look(alone, 10);
-        isolation.GiveAway(7);
+        isolation.GiveAway(now, 7);
         Assert.True(isolation.IsUntaken(7));
+        Look(alone, 9);
         Look(whole, 1);
         isolation.BeginTerm(now, 8);
         Assert.False(isolation.IsUntaken(8));
