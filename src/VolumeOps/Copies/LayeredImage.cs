@@ -17,7 +17,7 @@ class LayeredImage : IImageFile
     /// <remarks>Even after a failure, this returns only when no read is in flight.</remarks>
     public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(offsetBytes + buffer.Length, SizeBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(buffer.Length, Math.Max(0, SizeBytes - offsetBytes));
         List<Task> reads = [];
         while (buffer.Length > 0)
         {

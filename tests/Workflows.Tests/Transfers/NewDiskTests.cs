@@ -85,6 +85,24 @@ public sealed class NewDiskTests : IDisposable
     }
 
     [Fact]
+    public async Task A_disk_that_has_grown_is_compared_with_its_smaller_backup()
+    {
+        using var former = new LayeredImage { Layers = { MappedLayer.OfRaw(ImageFile.Open(scratch.Path), 0, []) } };
+        using var file = new MemoryStream();
+        DiskRun[] runs = [new(0, Cluster, Zero: true), new(Cluster, Cluster, Zero: false)];
+        var increment = new DifferenceImage(new Qcow2Writer(file, 2 * Cluster) { IsIncrement = true }, runs)
+        {
+            Former = former, Compares = true,
+        };
+        await increment.WriteAsync(piece =>
+        {
+            piece.Data.Span.Fill(7);
+            return Task.CompletedTask;
+        }, new Progress<double>(), Stop);
+        Assert.Equal(Cluster, file.ToArray().Count(value => value == 7));
+    }
+
+    [Fact]
     [Trait("suite", "formats")]
     public async Task QEMU_reads_our_image_and_finds_zeros_when_it_grows_the_last_cluster()
     {
