@@ -20,10 +20,8 @@ public sealed class CopyDurabilityTests : IExtentSpace
 
     /// No commit flushes a device without metadata.
     [Fact]
-    [Trait("suite", "local")]
     public async Task The_device_of_a_copy_is_flushed_before_the_copy_is_done()
     {
-        Tool.Needs("qemu-storage-daemon");
         new Random(1).NextBytes(source.Bytes);
         var tool = new QemuImageTool(this, new UnixVolumeServer(), Path.GetTempPath(), TimeProvider.System);
         Task CopyAsync() => tool.CopyAsync([Layer(nameof(source))], Layer(nameof(target)), null, () => true, new Progress<double>(), default);
@@ -32,7 +30,7 @@ public sealed class CopyDurabilityTests : IExtentSpace
         Assert.Equal("flush", target.Calls[^1]);
 
         target.FailFlushes = true;
-        await Assert.ThrowsAsync<IOException>(CopyAsync);
+        Assert.Equal(RefusalCode.Unavailable, (await Assert.ThrowsAsync<Refusal>(CopyAsync)).Code);
     }
 
     static ImageLayer Layer(string name) => new(name, VolumeFormat.Raw, Bytes, [new("pv", 0, Bytes)], HasParent: false);
