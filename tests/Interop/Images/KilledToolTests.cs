@@ -45,7 +45,9 @@ public sealed class KilledToolTests
     /// <returns>False when it ended before.</returns>
     static async Task<bool> KilledAtWorkAsync(CliLun lun, string temporary, string target)
     {
-        using var process = CliSpm.Start(new Dictionary<string, string> { ["TMPDIR"] = temporary }, ["volume", "export", "disk", target, "--format", "vmdk", "--wait", "--lun", lun.Path]);
+        using var process = CliSpm.Start(
+            new Dictionary<string, string> { ["TMPDIR"] = temporary },
+            ["volume", "export", "disk", target, "--format", "vmdk", "--wait", "--lun", lun.Path]);
         var said = Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         var stopped = false;
         while (!process.HasExited && !stopped)
