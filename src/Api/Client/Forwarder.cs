@@ -65,10 +65,16 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
             await Task.Delay(attempt * LookupDelay);
             await members.DiscoverAsync(there.IdnHost, there.Port);
         }
-        if (!members.SpeaksTls(there.IdnHost, there.Port))
+        if (members.SpeaksTls(there.IdnHost, there.Port))
         {
-            keyless[url] = Environment.TickCount64;
+            return;
         }
+        if (members.IsRejoining(there.IdnHost, there.Port))
+        {
+            // A redirect would lead to a refusal that blames the user's permissions.
+            throw Refusal.Unavailable(MemberHandler.Joining);
+        }
+        keyless[url] = Environment.TickCount64;
     }
 
     public async Task ForwardAsync(HttpContext context, string url, Caller caller)

@@ -49,7 +49,9 @@ static class MemberConnection
         var isTls = members.SpeaksTls(host.Host, host.Port);
         if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
         {
-            throw new IOException("that host has no key on the LUN (as with an older version), and plain HTTP requires --insecure-listen");
+            throw new IOException(members.IsRejoining(host.Host, host.Port)
+                ? "that host is still joining the pool"
+                : "that host has no key on the LUN (as with an older version), and plain HTTP requires --insecure-listen");
         }
         var stream = await NodeSocket.ConnectAsync(host, stop);
         EnableKeepAlive(((NetworkStream)stream).Socket);

@@ -25,6 +25,9 @@ interface IMembers
     /// <summary>True if the host at this address gives every client full access over plain HTTP (--insecure-listen).</summary>
     bool IsOpenToAll(string host, int port) => false;
 
+    /// <summary>True if the host at this address had a key before its node restarted, and will publish one when it has joined.</summary>
+    bool IsRejoining(string host, int port) => false;
+
     /// <summary>R38: a view that also recognizes a server whose host id has expired. Use it only to query that host's status.</summary>
     IMembers WithExpired => this;
 

@@ -118,6 +118,10 @@ sealed class MemberDirectory(
     /// <summary>Reads the records if no host is known at this address.</summary>
     public Task DiscoverAsync(string host, int port) => At(host, port) is null ? LookupAsync(ReadTimeout) : Task.CompletedTask;
 
+    /// <summary>True if the host at this address is acquiring its host id again, and has not written its new records yet.</summary>
+    public bool IsRejoiningAt(string host, int port) =>
+        AllAt(host, port).Any(record => membership.Keeper?.Hosts.Find(record.Host)?.Generation > record.Generation);
+
     public bool IsAnnounced
     {
         get
@@ -206,11 +210,22 @@ sealed class MemberDirectory(
                 isOurs = reading.IsCompleted;
                 if (isOurs)
                 {
-                    (nextLookup, pause, reading) = (null, Task.Delay(LookupInterval), ReadAsync(SpmLayout.Hosts));
+                    (nextLookup, pause, reading) = (null, Task.Delay(LookupInterval), ReadNewcomersAsync());
                 }
                 running = reading;
             }
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>A host's address is in its host record, which is otherwise reread only now and then.</summary>
+    async Task ReadNewcomersAsync()
+    {
+        await ReadAsync(SpmLayout.Hosts);
+        var members = known.Select(copies => copies.Newest).OfType<MemberRecord>();
+        if (members.Any(record => !record.IsClosed && membership.RecordOf(record.Host, record.Generation) is null))
+        {
+            await membership.RefreshRecordsAsync();
         }
     }
 

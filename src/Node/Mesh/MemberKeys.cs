@@ -22,6 +22,8 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public bool IsOpenToAll(string host, int port) => At(host, port) is { SpeaksTls: true, RefusesPlain: false };
 
+    public bool IsRejoining(string host, int port) => directory.IsRejoiningAt(host, port);
+
     public void Refuse(string at, bool answers) => refused(at, answers);
 
     public Task DiscoverAsync(string host, int port) => directory.DiscoverAsync(host, port);

@@ -1,6 +1,7 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tests;
+using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Mesh;
 using OvirtSpm.SpmNode.Composition;
@@ -44,6 +45,36 @@ public sealed class NewMemberTests : IAsyncLifetime
 
         Assert.Equal(2, await spm.Keys.FindAsync(joiner.Key.Certificate));
         await ExtendAsync();
+    }
+
+    [Fact]
+    public async Task The_SPM_can_call_it_back_at_once()
+    {
+        await joiner.PublishAsync();
+        Assert.Equal(2, await spm.Keys.FindAsync(joiner.Key.Certificate));
+
+        await spm.Keys.DiscoverAsync("127.0.0.1", 1);
+
+        Assert.True(spm.Keys.IsAt("127.0.0.1", 1, joiner.Key.Certificate));
+    }
+
+    [Fact]
+    public async Task A_request_for_a_host_that_is_acquiring_its_id_again_is_refused_as_unavailable()
+    {
+        const string Url = "http://192.0.2.3:7400";
+        var before = await JoinAsync(lun.OpenAgain(), 3, Url);
+        await before.PublishAsync();
+        await joiner.Keys.DiscoverAsync("192.0.2.3", 7400);
+        // The keeper alone writes no records, like a node during the wait of its join.
+        await before.Member.Keeper!.LeaveAsync();
+        await clock.DriveAsync(before.Member.Keeper.JoinAsync(CancellationToken.None).AsTask());
+        _ = joiner.Member.Keeper!.RunAsync(CancellationToken.None);
+        await clock.PassAsync(joiner.Member, TimeSpan.FromSeconds(3));
+        using var forwarder = new Forwarder(joiner.Keys, () => throw new NotSupportedException());
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => forwarder.WaitForKeyAsync(Url, Caller.Anonymous, followsRedirects: false));
+
+        Assert.Equal(RefusalCode.Unavailable, refused.Code);
     }
 
     [Fact]
