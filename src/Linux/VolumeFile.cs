@@ -6,7 +6,7 @@ namespace OvirtSpm.Linux;
 /// <summary>The file of a volume, open for direct I/O.</summary>
 internal sealed unsafe class VolumeFile : IOpenFile
 {
-    /// <summary>The number of I/O threads per file. They serve qemu-img, which keeps up to eight requests in flight.</summary>
+    /// <summary>The number of I/O threads per file. They serve copies and merges, which keep several requests in flight.</summary>
     const int Threads = 4;
 
     readonly DeviceHandle handle;

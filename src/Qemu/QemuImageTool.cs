@@ -22,7 +22,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         foreach (var layer in layers)
         {
             using var open = space.Open(layer.Volume);
-            await StoredChain.CheckAsync(layer, ServedLayers.Table(space, layer));
+            await StoredChain.CheckAsync(layer, SegmentTable.Of(space, layer.Volume, layer.Segments));
         }
     }
 
@@ -35,7 +35,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         }
         var format = parent?.Slot?.Format ?? throw Refusal.Conflict($"volume {image.Volume} was not moved: its parent has not arrived.");
         using var open = space.Open(image.Volume);
-        var header = (await Qcow2Image.OpenAsync(new VolumeImage(ServedLayers.Table(space, image)))).Extensions;
+        var header = (await Qcow2Image.OpenAsync(new VolumeImage(SegmentTable.Of(space, image.Volume, image.Segments)))).Extensions;
         if (BackingRecord.Fault(header, parent.Uuid, format) is { } fault)
         {
             throw Refusal.Conflict($"volume {image.Volume} was not moved: {fault}. {BackingRecord.Advice(Guid.Parse(image.Volume))}.");
@@ -90,7 +90,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     }
 
     /// <summary>Reads the image directly from its extents, which are current because no QEMU has it open.</summary>
-    VolumeImage Image(ImageLayer layer) => new(ServedLayers.Table(space, layer));
+    VolumeImage Image(ImageLayer layer) => new(SegmentTable.Of(space, layer.Volume, layer.Segments));
 
     public async Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop)
     {

@@ -23,7 +23,7 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
     public async Task<Qcow2Sizes?> SizesAsync(ImageLayer image)
     {
         using var open = space.Open(image.Volume);
-        return await Qcow2Sizes.ReadAsync(new VolumeImage(ServedLayers.Table(space, image)));
+        return await Qcow2Sizes.ReadAsync(new VolumeImage(SegmentTable.Of(space, image.Volume, image.Segments)));
     }
 
     public async Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null)

@@ -37,7 +37,7 @@ sealed class ServedLayers : IAsyncDisposable
             foreach (var layer in layers)
             {
                 all.kept.Add(space.Open(layer.Volume));
-                var table = Table(space, layer);
+                var table = SegmentTable.Of(space, layer.Volume, layer.Segments);
                 if (!isNew)
                 {
                     await StoredChain.CheckAsync(layer, table);
@@ -66,8 +66,6 @@ sealed class ServedLayers : IAsyncDisposable
             throw;
         }
     }
-
-    public static SegmentTable Table(IExtentSpace space, ImageLayer layer) => SegmentTable.Of(space, layer.Volume, layer.Segments);
 
     static async Task<GrowthAnswer> GrowAsync(VolumeExport export, GrowLayer grow, long bytes, Func<SegmentReply, VolumeSegment> locate)
     {
