@@ -25,7 +25,7 @@ public static class DelegationSteps
 
     public const string Grow = "grow";
 
-    /// <summary>The image is complete and durable, and the host has cleared its map entry.</summary>
+    /// <summary>The host sends nothing more. An upload's image is complete and durable, and the map entry has been cleared.</summary>
     public const string Complete = "complete";
 
     /// <summary>Cancels the transfer. The writer of an upload has stopped and cleared its map entry.</summary>

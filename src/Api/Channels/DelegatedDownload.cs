@@ -1,9 +1,23 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Api.Channels;
 
 /// <summary>A download that this host reads from the storage, while the SPM keeps the volumes from changing.</summary>
 sealed class DelegatedDownload(IRawDisk disk, DelegationStep ask) : IChannelDisk
 {
+    static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(10);
+
+    readonly CancellationTokenSource ending = new();
+    Task keeping = Task.CompletedTask;
+
     public long SizeBytes => disk.SizeBytes;
+
+    public static DelegatedDownload Start(IRawDisk disk, DelegationStep ask, TimeProvider clock)
+    {
+        var download = new DelegatedDownload(disk, ask);
+        download.keeping = download.KeepAliveAsync(clock);
+        return download;
+    }
 
     public async Task TransferAsync(DiskPiece piece)
     {
@@ -20,5 +34,22 @@ sealed class DelegatedDownload(IRawDisk disk, DelegationStep ask) : IChannelDisk
 
     public Task AbandonAsync() => ask(DelegationSteps.Abandon);
 
-    public ValueTask DisposeAsync() => disk.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        ending.Cancel();
+        await keeping;
+        await disk.DisposeAsync();
+    }
+
+    /// <summary>Ignores failures, because the confirmation of the next read reports them to the client.</summary>
+    async Task KeepAliveAsync(TimeProvider clock)
+    {
+        while (!ending.IsCancellationRequested)
+        {
+            await Task.WhenAny(ask(DelegationSteps.Confirm));
+            await Pause.ForAsync(KeepAliveInterval, clock, ending.Token);
+        }
+        // The client may need a while to write its file, before it finishes the download.
+        await Task.WhenAny(ask(DelegationSteps.Complete));
+    }
 }

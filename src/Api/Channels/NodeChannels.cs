@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Tasks;
 using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Channels;
@@ -21,7 +22,7 @@ sealed class NodeChannels(
         }
         try
         {
-            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", TimeSpan.MaxValue, clock));
+            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", NodeTransfers.IdleLimit, clock));
             var id = $"{Guid.NewGuid()}";
             open[id] = channel;
             channel.Running = RunAsync(id, channel);

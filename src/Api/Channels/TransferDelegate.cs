@@ -21,7 +21,7 @@ sealed class TransferDelegate(IDelegatedStorage storage, Func<string, NodeClient
         List<ImageLayer> layers = [.. described.Layers.Select(ImageLayer.Of)];
         if (!described.IsUpload)
         {
-            return new DelegatedDownload(await storage.OpenAsync(layers), AskAsync);
+            return DelegatedDownload.Start(await storage.OpenAsync(layers), AskAsync, clock);
         }
         var upload = new DelegatedUpload(described.SizeBytes, AskAsync, holdsHostId, clock);
         await upload.OpenAsync(storage, layers[0]);

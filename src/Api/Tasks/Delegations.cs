@@ -17,12 +17,14 @@ static class Delegations
         {
             case DelegationSteps.Confirm:
                 await upload.DelegateAsync(writer, request.Bytes);
+                upload.LimitSilence(NodeTransfers.SilenceLimit);
                 break;
             case DelegationSteps.Grow:
                 await upload.GrowAsync(writer, request.Bytes);
                 break;
             case DelegationSteps.Complete:
                 await upload.AcceptAsync(writer);
+                upload.LimitSilence(null);
                 break;
             case DelegationSteps.Abandon when upload.Release(writer):
                 cancel();
@@ -43,6 +45,7 @@ static class Delegations
             return reply with { Layers = [.. (download.Chain ?? throw NotDelegable()).Select(layer => layer.Describe())] };
         }
         RequireSession(download.Session, request);
+        download.LimitSilence(request.Step == DelegationSteps.Complete ? null : NodeTransfers.SilenceLimit);
         if (request.Step == DelegationSteps.Abandon)
         {
             cancel();

@@ -16,10 +16,10 @@ sealed class NodeTransfers(NodeTasks tasks, Func<IWorkingPool> leading, TimeProv
     public static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(15);
 
     /// <summary>
-    /// The idle timeout of a departure. The destination sends keepalives, so silence means that it is gone and must not keep the volume
-    /// from guests.
+    /// The idle timeout of a departure or a delegated transfer. The other node sends keepalives, so silence means that it is gone and
+    /// must not keep the volume from guests.
     /// </summary>
-    static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan SilenceLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>Limits the open transfers. Each keeps the map of its disk in memory, and an upload needs an extent and a slot.</summary>
     const int MaxOpen = 64;

@@ -17,6 +17,9 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     int inFlight;
     long lastActivity = clock.GetTimestamp();
 
+    /// <summary>Replaces the idle limit while another host's node moves the data, because that sends keepalives.</summary>
+    TimeSpan? silenceLimit;
+
     /// <summary>Completes when the session starts accepting requests.</summary>
     public Task Opened => opened.Task;
 
@@ -39,11 +42,7 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
                 {
                     throw TermEnded();
                 }
-                if (IsIdle())
-                {
-                    throw Refusal.Conflict(
-                        $"no request arrived for {idleLimit.TotalMinutes:0.#} minutes, so {what} was cancelled. Start it again.");
-                }
+                RefuseIdle();
                 using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var pause = Pause.ForAsync(PollInterval, clock, ended.Token);
                 await Task.WhenAny(finishing, pause);
@@ -81,6 +80,15 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         lock (gate)
         {
             lastActivity = clock.GetTimestamp();
+        }
+    }
+
+    /// <param name="limit">Null restores the idle limit.</param>
+    public void LimitSilence(TimeSpan? limit)
+    {
+        lock (gate)
+        {
+            (silenceLimit, lastActivity) = (limit, clock.GetTimestamp());
         }
     }
 
@@ -125,11 +133,18 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     Refusal TermEnded() =>
         Refusal.NotLeader($"this host stopped being SPM during {what}. Start again; the request goes to the current SPM.");
 
-    bool IsIdle()
+    void RefuseIdle()
     {
         lock (gate)
         {
-            return inFlight == 0 && clock.GetElapsedTime(lastActivity) > idleLimit;
+            if (inFlight > 0 || clock.GetElapsedTime(lastActivity) <= (silenceLimit ?? idleLimit))
+            {
+                return;
+            }
+            var cause = silenceLimit is { } limit
+                ? $"the host that moves the data has been silent for {limit.TotalSeconds:0} s"
+                : $"no request arrived for {idleLimit.TotalMinutes:0.#} minutes";
+            throw Refusal.Conflict($"{cause}, so {what} was cancelled. Start it again.");
         }
     }
 

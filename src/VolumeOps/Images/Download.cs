@@ -29,6 +29,9 @@ sealed class Download(TimeSpan idleLimit, TimeProvider clock)
 
     public void Finish() => session.Finish();
 
+    /// <inheritdoc cref="DiskSession{T}.LimitSilence"/>
+    public void LimitSilence(TimeSpan? limit) => session.LimitSilence(limit);
+
     /// <exception cref="Refusal">The session has ended, so the disk may have changed.</exception>
     public Task ConfirmAsync() => session.UseAsync(_ => Task.CompletedTask);
 

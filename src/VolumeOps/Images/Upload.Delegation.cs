@@ -21,6 +21,9 @@ sealed partial class Upload
     /// <summary>Extends the new volume; null if it needs no more space.</summary>
     public GrowLayer? Grow { get; set; }
 
+    /// <inheritdoc cref="DiskSession{T}.LimitSilence"/>
+    public void LimitSilence(TimeSpan? limit) => session.LimitSilence(limit);
+
     /// <summary>Makes the caller the upload's writer, or confirms that it still is.</summary>
     public Task DelegateAsync(string claimant, long receivedBytes) => session.UseAsync(_ =>
     {

@@ -128,8 +128,8 @@ sealed class VolumeActivator
             var others = (await maps.ReadAllAsync()).OtherWriters(slot, maps.HostId);
             if (others.Where(other => other.Use == SlotUse.Working).ToList() is [var worker, ..])
             {
-                throw Refusal.Blocked($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when that "
-                    + $"is done. {VolumeUsers.IfDead(worker.Host)}", SlotUser.Fenceable(others));
+                throw Refusal.Blocked($"volume {volume.Name} is being changed or activated by host id {worker.Host}; try again when its "
+                    + $"task in 'spm task list' is done. {VolumeUsers.IfDead(worker.Host)}", SlotUser.Fenceable(others));
             }
             if (!readOnly && others is [var other, ..])
             {

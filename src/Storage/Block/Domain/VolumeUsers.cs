@@ -8,7 +8,8 @@ static class VolumeUsers
     public static string Explain(SlotUser user, string name) => user.Use switch
     {
         SlotUse.Unreadable => $"counts as in use, because the activation map of {name} cannot be read.",
-        SlotUse.Working => $"is active on {name} for an operation; try again when that is done. {IfDead(user.Host)}",
+        SlotUse.Working => $"is active on {name} for an operation; try again when its task in 'spm task list' is done. "
+            + $"{IfDead(user.Host)}",
         _ => $"is active on {name}; deactivate it there first. {IfDead(user.Host)}",
     };
 
