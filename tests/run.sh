@@ -176,6 +176,7 @@ prepare_jobs() {
         among "${job#*.}" Interop Lab Local.Tests SanlockInterop Walk && starting+=("${job#*.}")
         [[ $explicit == off || $job == sim.* ]] ||
             needed+=(fio gcc kernel sanlock sqlite3 systemctl mkfs.btrfs fence_ipmilan ipmitool ipmi_sim)
+        [[ $explicit == off || $job != cluster.Walk ]] || needed+=(uml mkfs.ext4 libvirtd virsh chattr)
         [[ $explicit == off || $job != product.* ]] || needed+=(buildah debootstrap yq npm libvirtd virsh virt-install)
     done
     precompile "${starting[@]}" &

@@ -5,7 +5,7 @@
 #   say, die    a message; a message and the end
 # It gives:
 #   prepare_tools TOOL...  fetches those that are missing, names what could not be had, exports PATH and the variables below;
-#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi or nfs
+#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi, nfs or uml (SPM_UML)
 #   prepare_kernel         after it: only that kernel; fails if there is none
 #   export_sanlock         exports SPM_SANLOCK and SPM_SANLOCK_LIB if sanlock is unpacked; fetches nothing
 tools=${state:?is set by ./spm, which sources this file}/tools
@@ -147,19 +147,39 @@ unpack_iscsi() {
     [[ -x $temporary/sbin/iscsid ]] && mv -T "$temporary" "$target"
 }
 
+nfs_libraries() {
+    LC_ALL=C apt-cache depends nfs-kernel-server libwrap0 libtirpc3 2>/dev/null |
+        awk '$1 == "Depends:" && $2 ~ /^lib(event|nsl|sqlite|tirpc|wrap)/ { print $2 }' | sort -u
+}
+
 # The server of NFS for a virtual host: it would start here, too, so it is only unpacked.
 unpack_nfs() {
     local target=$tools/lab/nfs temporary=$tools/nfs.$$ packages
     [[ -x $target/usr/sbin/rpc.nfsd && -f $target/etc/services ]] && return 0
     rm -rf "$target" "$tools"/nfs.[0-9]*
     mkdir -p "$temporary" || return 1
-    packages=$(LC_ALL=C apt-cache depends nfs-kernel-server libwrap0 libtirpc3 2>/dev/null |
-        awk '$1 == "Depends:" && $2 ~ /^lib(event|nsl|sqlite|tirpc|wrap)/ { print $2 }' | sort -u)
+    packages=$(nfs_libraries)
     [[ -n $packages ]] || return 1
     # shellcheck disable=SC2086 # one word per package
     (cd "$temporary" && download nfs-kernel-server netbase $packages &&
         for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -rf ./*.deb usr/share) || return 1
     [[ -x $temporary/usr/sbin/rpc.nfsd ]] && mv -T "$temporary" "$target"
+}
+
+# User-Mode Linux for the random walk, with modprobe and the server of NFS. Its first process mounts a file system on 'layer'.
+unpack_uml() {
+    local target=$tools/uml temporary=$tools/uml.$$ packages
+    [[ -x $target/usr/bin/linux.uml ]] && return 0
+    rm -rf "$tools"/uml.[0-9]*
+    mkdir -p "$temporary/layer" || return 1
+    packages=$(nfs_libraries)
+    [[ -n $packages ]] || return 1
+    # shellcheck disable=SC2086 # one word per package
+    (cd "$temporary" && download user-mode-linux kmod nfs-kernel-server netbase $packages &&
+        for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -rf ./*.deb usr/share &&
+        ln -sf ../bin/kmod sbin/modprobe && ln -sf ../bin/kmod sbin/depmod && ln -s ../usr/lib/uml/modules lib/modules &&
+        sbin/depmod -b . "$(ls lib/modules/)") || return 1
+    mv -T "$temporary" "$target"
 }
 
 # promtool and prometheus, which test the alerts and the dashboard. Their package starts a server, so it is only unpacked.
@@ -204,6 +224,8 @@ prepare_tools() {
     if on_debian; then
         [[ $asked == *' sanlock '* && -z ${SPM_SANLOCK:-} ]] && unpack sanlock
         [[ $asked == *' promtool '* ]] && ! have promtool && unpack promtool && export PATH=$PATH:$tools/promtool
+        [[ $asked == *' uml '* && -z ${SPM_UML:-} ]] && unpack uml
+        [[ $asked == *' uml '* && -z ${SPM_UML:-} && -d $tools/uml ]] && export SPM_UML=$tools/uml
         if [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && unpack lab; then
             export SPM_LAB=$tools/lab
             have xz && unpack vmlinux
@@ -216,6 +238,7 @@ prepare_tools() {
     [[ $asked == *' sanlock '* && -z ${SPM_SANLOCK:-} ]] && missing="$missing sanlock"
     [[ $asked == *' promtool '* ]] && ! have promtool && missing="$missing prometheus"
     [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && missing="$missing linux-image-amd64"
+    [[ $asked == *' uml '* && -z ${SPM_UML:-} ]] && missing="$missing user-mode-linux"
 
     for command in $missing; do
         say "missing: $command (Debian package ${package_of[$command]:-$command}); what is checked with it will be skipped."

@@ -24,8 +24,9 @@ public sealed class CommandCoverageTests
         ["needs a domain that no node uses before or afterwards"] = ["domain adopt", "domain release", "domain remove"],
         ["needs the OVF stores of an oVirt domain"] = ["ovirt list", "ovirt import"],
         ["needs local storage, which has one host"] = ["template fetch", "template forget"],
-        ["needs libvirt or another VM manager"] =
-            ["libvirt setup", "libvirt hook", "guest import", "guest attach", "guest detach", "guest migrate-settle", "guest start"],
+        ["is run by libvirt"] = ["libvirt hook"],
+        ["needs a guest that the walk does not define and start itself"] =
+            ["guest import", "guest detach", "guest migrate-settle", "guest start"],
         ["needs a damaged or orphaned lease, which the model does not track"] = ["lease repair", "lease release"],
     };
 

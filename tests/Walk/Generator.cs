@@ -16,7 +16,10 @@ sealed class Generator
         // Consecutive seeds would otherwise give correlated subsets.
         random = new Random(BitConverter.ToInt32(System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed))));
         var (kind, takeover, messages) = (random.Pick(["block", "file"]), random.Pick(["proven", "quick"]), random.Pick(["akka", "http"]));
-        var subset = Names.Where(name => random.Next(100) < (name is LongOutages or "fill" or "delete" ? 70 : 35)).ToArray();
+        // The failures of a layout are not drawn, so that a seed selects the same subset in each layout.
+        var special = Operation.All.Where(operation => operation.Needs != Platform.Plain).Select(operation => operation.Name).ToList();
+        var drawn = Names.Except(special).Where(name => random.Next(100) < (name is LongOutages or "fill" or "delete" ? 70 : 35));
+        string[] subset = [.. drawn, .. special];
         var names = (selection.Only is [] ? subset : selection.Only).ToHashSet();
         if (selection.FailsSpm)
         {
@@ -24,6 +27,11 @@ sealed class Generator
         }
         names.UnionWith([.. essential, .. Operation.All.Where(one => names.Contains(one.Name)).Select(one => one.After).OfType<string>()]);
         names.ExceptWith(selection.Without);
+        names.ExceptWith(Operation.All.Where(one => !selection.Platform.HasFlag(one.Needs)).Select(one => one.Name));
+        if (selection.Platform.HasFlag(Platform.Nfs))
+        {
+            kind = "file";
+        }
         if (selection.Takeover is not null)
         {
             names.Remove("set-takeover");
@@ -31,7 +39,7 @@ sealed class Generator
         enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
         Layout = new Layout(selection.SpareKind ?? kind, selection.Takeover ?? takeover, selection.Messages ?? messages,
             names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed), selection.FailsSpm,
-            names.Contains(IoThreads), names.Contains(Reductions));
+            names.Contains(IoThreads), names.Contains(Reductions), selection.Platform);
     }
 
     public static IEnumerable<string> Names =>

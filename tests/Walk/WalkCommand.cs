@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Diagnostics;
 
 namespace OvirtSpm.Walk;
@@ -18,24 +19,28 @@ static class WalkCommand
     static readonly Option<string> takeover = Choice("--takeover", "the takeover mode of the domains on LUNs", "quick", "proven");
     static readonly Option<string> spare = Choice("--second-domain", "the kind of the second domain", "block", "file");
     static readonly Option<string> messages = Choice("--messages", "the transport between the hosts", "akka", "http");
+    static readonly Option<string[]> layout = new Option<string[]>("--layout")
+        { Description = "run on device-mapper, on NFS, under libvirt, or on several of them", AllowMultipleArgumentsPerToken = true }
+        .AcceptOnlyFromAmong("mapped", "nfs", "libvirt");
     static readonly Option<bool> failSpm = new("--fail-spm") { Description = "strike the first domain's SPM with a failure in each step" };
     static readonly Option<int?> patience = new("--patience") { Description = "seconds that the pool has to recover; default 180" };
     static readonly Option<bool> keep = new("--keep") { Description = "keep the logs and the storage even if no fault is found" };
 
     public static string Executable => Path.Combine(AppContext.BaseDirectory, "Walk");
 
-    /// <summary>What this machine lacks, or null.</summary>
-    public static string? Missing => !Environment.IsPrivilegedProcess ? "root"
-        : Array.Find(["/dev/fuse", "/dev/loop-control"], device => !File.Exists(device))
-        ?? Array.Find(["qemu-system-x86_64", "qemu-img", "qemu-storage-daemon", "lvs", "losetup", "ip"], tool =>
-            !$"{Environment.GetEnvironmentVariable("PATH")}".Split(':').Any(directory => File.Exists($"{directory}/{tool}")));
-
     public static int Run(string[] arguments)
     {
         var command = new RootCommand("Run random operations and failures on three hosts, and check the pool after each step.")
-            { seed, minutes, steps, program, replay, only, without, takeover, spare, messages, failSpm, patience, keep };
+            { seed, minutes, steps, program, replay, only, without, takeover, spare, messages, layout, failSpm, patience, keep };
+        command.Validators.Add(result =>
+        {
+            if (Says(result.GetResult(layout), "nfs") && Says(result.GetResult(spare), "block"))
+            {
+                result.AddError("With --layout nfs, the second domain is a directory.");
+            }
+        });
         command.SetAction(parsed => Environment.GetEnvironmentVariable(DirectoryVariable) is { } directory
-            ? Walk(parsed, directory) : RunIsolated(arguments, parsed.GetValue(keep)));
+            ? Walk(parsed, directory) : RunIsolated(arguments, PlatformOf(parsed), parsed.GetValue(keep)));
         var parsed = command.Parse(arguments);
         var exitCode = parsed.Invoke();
         return parsed.Errors.Count > 0 ? 2 : exitCode;
@@ -48,21 +53,27 @@ static class WalkCommand
     static Option<string> Choice(string name, string description, params string[] values) =>
         new Option<string>(name) { Description = $"{description}; by default the seed selects it" }.AcceptOnlyFromAmong(values);
 
+    static bool Says(OptionResult? option, string value) => option?.Tokens.Any(token => token.Value == value) == true;
+
+    static Platform PlatformOf(ParseResult parsed) =>
+        parsed.GetValue(layout)!.Aggregate(Platform.Plain, (all, name) => all | Enum.Parse<Platform>(name, ignoreCase: true));
+
     /// <summary>No process, mount or network link outlives the namespaces, however the walk ends.</summary>
-    static int RunIsolated(string[] arguments, bool keepsFiles)
+    static int RunIsolated(string[] arguments, Platform platform, bool keepsFiles)
     {
-        if (Missing is { } missing)
+        if (Prerequisites.Missing(platform) is { } missing)
         {
             Console.Error.WriteLine($"spm: the walk needs {missing}.");
             return 2;
         }
         var directory = Directory.CreateTempSubdirectory("walk-").FullName;
         Environment.SetEnvironmentVariable(DirectoryVariable, directory);
+        string[] kernel = UserModeLinux.IsNeededBy(platform) ? [UserModeLinux.Script("boot.sh"), directory] : [];
         // The shell is the namespace's init process, which reaps orphans.
         using var walk = Process.Start("setpriv",
         [
             "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--kill-child", "--mount-proc",
-            "env", "--default-signal", "sh", "-c", "\"$@\"; exit $?", "init", Executable, "walk", .. arguments,
+            "env", "--default-signal", "sh", "-c", "\"$@\"; exit $?", "init", .. kernel, Executable, "walk", .. arguments,
         ]);
         walk.WaitForExit();
         if (walk.ExitCode != 1 && !keepsFiles)
@@ -87,21 +98,22 @@ static class WalkCommand
         }
         Environment.CurrentDirectory = directory;
         var selection = new Selection(parsed.GetValue(only)!, parsed.GetValue(without)!, parsed.GetValue(spare),
-            parsed.GetValue(takeover), parsed.GetValue(messages), parsed.GetValue(failSpm));
+            parsed.GetValue(takeover), parsed.GetValue(messages), parsed.GetValue(failSpm), PlatformOf(parsed));
         var generator = new Generator(parsed.GetValue(seed), selection, tested);
         var pool = new Pool(tested, generator.Layout);
         var count = parsed.GetValue(steps) ?? recorded?.Count;
         var limit = parsed.GetValue(minutes) ?? (count is null ? 5 : double.MaxValue);
         Console.WriteLine($"seed {parsed.GetValue(seed)} in {directory}: {generator}");
-        var walker = new Walker(pool, parsed.GetValue(patience) is { } seconds ? TimeSpan.FromSeconds(seconds) : Hang.Limit);
+        var walker = new Walker(pool, parsed.GetValue(patience) is { } seconds ? TimeSpan.FromSeconds(seconds) : pool.HangLimit);
         var plan = (recorded ?? generator.Steps(pool)).Take(count ?? int.MaxValue).TakeWhile(_ => Transcript.Elapsed.TotalMinutes < limit);
         if (walker.Run(plan) is not { } fault)
         {
             return 0;
         }
         Console.WriteLine($"FAULT: {fault}\nAll commands are in {directory}/commands.log, next to the nodes' logs. To replay the steps:");
+        Option[] repeated = [only, without, takeover, spare, messages, layout, failSpm];
         Console.WriteLine($"./spm walk --seed {parsed.GetValue(seed)} --replay {directory}/steps --program {tested}"
-            + string.Concat(new Option[] { only, without, takeover, spare, messages, failSpm }.Select(option => Given(parsed, option))));
+            + string.Concat(repeated.Select(option => Given(parsed, option))));
         return 1;
     }
 

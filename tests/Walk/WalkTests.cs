@@ -16,9 +16,17 @@ public sealed class WalkTests
         }
     }
 
-    static void Walk(string options)
+    [Theory(Explicit = true)]
+    [InlineData("mapped")]
+    [InlineData("nfs")]
+    [InlineData("libvirt")]
+    public void A_walk_with_a_new_seed_finds_no_fault_in_the_layout(string layout) =>
+        Walk($"--seed {Random.Shared.Next()} --minutes 20 --layout {layout}", Enum.Parse<Platform>(layout, ignoreCase: true));
+
+    static void Walk(string options, Platform platform = Platform.Plain)
     {
-        Assert.SkipWhen(WalkCommand.Missing is not null, $"the walk needs {WalkCommand.Missing}; run ./spm test as root on Debian");
+        var missing = Prerequisites.Missing(platform);
+        Assert.SkipWhen(missing is not null, $"the walk needs {missing}; run ./spm test as root on Debian");
         var (exitCode, output, errors) = Tool.Start([WalkCommand.Executable, "walk", .. options.Split(' ')]).Finish();
         Assert.True(exitCode == 0, $"{output}\n{errors}");
         TestContext.Current.TestOutputHelper?.WriteLine(output);

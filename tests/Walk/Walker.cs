@@ -22,6 +22,7 @@ sealed class Walker(Pool pool, TimeSpan patience)
             var storage = new StorageCheck(pool);
             Await(() => Retry.Run("the pool starts", () => StateCheck.Nodes(pool)));
             Await(() => SpaceOperations.Prepare(new Operator(pool, 0)));
+            Await(() => LibvirtGuests.Prepare(new Operator(pool, 0)));
             foreach (var (index, step) in steps.Index())
             {
                 File.AppendAllText("steps", $"{step}\n");
@@ -73,6 +74,7 @@ sealed class Walker(Pool pool, TimeSpan patience)
             StateCheck.Tasks(pool);
             var volumes = pool.Volumes();
             VolumeCheck.Run(pool.Disks, volumes);
+            MapCheck.Run(pool, volumes);
             storage.Run(volumes, pool.Disks.Where(disk => audits || isChanged(disk)));
         }));
         if (audits)

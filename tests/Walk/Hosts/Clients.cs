@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace OvirtSpm.Walk.Hosts;
 
 /// <summary>Runs the program's commands, and tracks those in progress.</summary>
-sealed partial class Clients(string program)
+sealed partial class Clients(string program, TimeSpan ioTimeout)
 {
     const int NoSpace = 12;
 
@@ -35,7 +35,7 @@ sealed partial class Clients(string program)
         if (exitCode != 0 && NeedsDisk().IsMatch(line))
         {
             // The request may outlive its client.
-            mayFenceUntil = Transcript.Elapsed + 5 * Pool.IoTimeout;
+            mayFenceUntil = Transcript.Elapsed + 5 * ioTimeout;
         }
         running.TryRemove(process, out _);
         if (exitCode == 0)

@@ -7,36 +7,38 @@ namespace OvirtSpm.Walk.Hosts;
 /// <summary>A set of namespaces with its own address, machine id, boot id and view of the LUNs.</summary>
 sealed class Host
 {
-    readonly Process holder;
+    readonly Layout layout;
+    readonly int number;
     readonly Lock power = new();
+    Process holder;
+    Process? shareUser;
 
     public Host(Pool pool, string name, int number)
     {
         (Name, Address, Home) = (name, $"192.0.2.{number}", Path.GetFullPath($"tmp/{name}"));
-        Luns = new LunView($"{Home}/dev");
+        (layout, this.number) = (pool.Layout, number);
+        if (layout.Has(Platform.Mapped))
+        {
+            Luns = new LunView($"{Home}/paths");
+            Devices = new HostDevices(name, $"{Home}/paths", $"{Home}/dev");
+        }
+        else
+        {
+            Luns = new LunView($"{Home}/dev");
+        }
         Tool.Shell($"cd {Home}; mkdir -p run etc/domains; echo {Guid.NewGuid():N} >machine; touch boot");
-        holder = Tool.Start("unshare", "--mount", "--net", "--uts", "sh", "-ec", $"""
-            mount --bind {Home}/dev dev
-            mount --bind {Home}/boot /proc/sys/kernel/random/boot_id
-            for file in /etc/machine-id /var/lib/dbus/machine-id; do [ ! -e $file ] || mount --bind {Home}/machine $file; done
-            mount --bind {Home}/run /run
-            hostname {name}
-            echo ready
-            exec sleep infinity
-            """);
-        _ = holder.StandardOutput.ReadLine() ?? throw new IOException(holder.Finish().Errors);
-        Tool.Shell($"""
-            ip link add to-{name} master switch type veth peer name eth0 netns {holder.Id}
-            nsenter -t {holder.Id} -n sh -ec 'ip link set lo up; ip address add {Address}/24 dev eth0; ip link set eth0 up'
-            """);
+        Libvirt = layout.Has(Platform.Libvirt) ? new Libvirt(this) : null;
+        Libvirt?.Install(pool.Program);
+        holder = CreateNamespaces();
         foreach (var (index, domain) in Pool.Domains.Index())
         {
             var file = domain == Pool.Main ? $"{Home}/etc/node.json" : $"{Home}/etc/domains/{domain}.json";
             File.WriteAllText(file, JsonSerializer.Serialize(new
             {
-                name, lun = pool.Location(domain), uuid = Pool.Uuid(domain), state = $"{Home}/{domain}", listen = $"{Address}:7400",
+                name, lun = pool.Location(domain), uuid = Pool.Uuid(domain), state = StateOf(domain), listen = $"{Address}:7400",
                 devices = new[] { pool.Location(Pool.ExtraLun) }.Where(_ => domain == Pool.Main), sleep = "none", warmUp = false,
                 messages = pool.Layout.Messages, messagesPort = 8400 + index, fenceDirectory = Path.GetFullPath("tmp/fence"),
+                activation = Devices is not null && pool.IsBlock(domain) ? "auto" : null,
                 // Hosts that all pick an id at once collide, which delays the start.
                 hostId = number == 1 ? (int?)null : number,
             }, new JsonSerializerOptions { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull }));
@@ -54,6 +56,11 @@ sealed class Host
 
     public LunView Luns { get; }
 
+    /// <summary>Null if the LUNs are files.</summary>
+    public HostDevices? Devices { get; }
+
+    public Libvirt? Libvirt { get; }
+
     public Dictionary<string, Service> Nodes { get; } = [];
 
     public Service Gateway { get; }
@@ -62,16 +69,26 @@ sealed class Host
 
     public int PowerCuts { get; private set; }
 
+    /// <summary>A node's state directory, as the host sees it. libvirt's hook needs the package's paths.</summary>
+    public string StateOf(string domain) => Libvirt is null ? $"{Home}/{domain}" : $"/var/lib/spm{Below(domain)}";
+
+    public string ApiSocketOf(string domain) =>
+        Libvirt is null ? $"{Home}/{domain}/run/api.sock" : Outside($"/run/spm{Below(domain)}/api.sock");
+
+    /// <summary>Where the walk finds a file of the host. The path is relative if that makes it short enough for a socket.</summary>
+    public string Outside(string path) => path.Split('/') switch
+    {
+        ["", "run", ..] => $"tmp/{Name}{path}",
+        ["", "var", "lib", .. var rest] => $"tmp/{Name}/lib/{string.Join('/', rest)}",
+        _ => path,
+    };
+
     public Process Start(params string[] line)
     {
         lock (power)
         {
             Retry.Unless(IsOn, $"{Name} is off");
-            var process = Tool.Start(
-            [
-                "nsenter", "-t", $"{holder.Id}", "-m", "-n", "-u", "env", "-C", Environment.CurrentDirectory, $"SPM_CONFIG_DIR={Home}/etc",
-                "sh", "-c", "echo; exec \"$@\" </dev/null", "sh", .. line,
-            ]);
+            var process = Tool.Start(Inside(["sh", "-c", "echo; exec \"$@\" </dev/null", "sh", .. line]));
             // A power-off finds the process only once it has entered the namespaces.
             process.StandardOutput.ReadLine();
             return process;
@@ -108,7 +125,8 @@ sealed class Host
             Processes().ForEach(process => Libc.Kill(process, Libc.Sigstop));
             SetLink(isUp: false);
             Luns.Set(LunView.PathState.Failing);
-            Retry.Until($"the processes of {Name} exit", () => Processes().Count(process => Libc.Kill(process, Libc.Sigkill) == 0) == 0);
+            KillProcesses();
+            Devices?.RemoveMaps();
         }
     }
 
@@ -119,15 +137,31 @@ sealed class Host
             if (!IsOn)
             {
                 Transcript.Add($"# {Name} boots");
-                Tool.Shell($"cd {Home}; rm -rf run/* main/run spare/run; echo {Guid.NewGuid()} >boot");
+                Tool.Shell($"""
+                    cd {Home}
+                    [ ! -d run/spm/disks ] || chattr -i run/spm/disks
+                    rm -rf run/* main/run spare/run
+                    mkdir -m 777 run/guests
+                    echo {Guid.NewGuid()} >boot
+                    """);
+                if (PowerCuts > 0 && UserModeLinux.IsNeededBy(layout.Platform))
+                {
+                    ReplaceNamespaces();
+                }
                 IsOn = true;
                 SetPaths(LunView.PathState.Up);
                 SetLink(isUp: true);
+                if (layout.Has(Platform.Nfs))
+                {
+                    MountShare();
+                }
             }
         }
     }
 
     public override string ToString() => Name;
+
+    static string Below(string domain) => domain == Pool.Main ? "" : $"/domains/{domain}";
 
     static string? NamespaceOf(int process)
     {
@@ -139,6 +173,75 @@ sealed class Host
         {
             return null;
         }
+    }
+
+    /// <returns>The process that keeps them alive.</returns>
+    Process CreateNamespaces()
+    {
+        // The names in /dev/mapper are the same on all hosts, so each needs a /dev of its own.
+        // libvirt probes QEMU again at every request if root can open /dev/kvm and its own user cannot.
+        var nodes = $"{Home}/nodes";
+        var devices = $"rm -rf {nodes}; cp -ax /dev {nodes}; rm -f {nodes}/kvm; umount -l /dev; mount --bind {nodes} /dev";
+        var created = Tool.Start("unshare", "--mount", "--net", "--uts", "sh", "-ec", $"""
+            mount --bind {Home}/dev dev
+            {Libvirt?.Mounts}
+            mount --bind {Home}/boot /proc/sys/kernel/random/boot_id
+            for file in /etc/machine-id /var/lib/dbus/machine-id; do [ ! -e $file ] || mount --bind {Home}/machine $file; done
+            mount --bind {Home}/run /run
+            {(Devices is null && Libvirt is null ? "" : devices)}
+            hostname {Name}
+            echo ready
+            exec sleep infinity
+            """);
+        _ = created.StandardOutput.ReadLine() ?? throw new IOException(created.Finish().Errors);
+        Tool.Shell($"""
+            ip link add to-{Name} master switch type veth peer name eth0 address 02:00:00:00:00:0{number} netns {created.Id}
+            nsenter -t {created.Id} -n sh -ec 'ip link set lo up; ip address add {Address}/24 dev eth0; ip link set eth0 up'
+            """);
+        return created;
+    }
+
+    /// <summary>An NFS client belongs to a network namespace. The server takes a new one for a reboot, and drops the old locks.</summary>
+    void ReplaceNamespaces()
+    {
+        Tool.Run("ip", "link", "delete", $"to-{Name}");
+        holder.Signal(Libc.Sigkill);
+        shareUser.Signal(Libc.Sigkill);
+        holder = CreateNamespaces();
+    }
+
+    void MountShare()
+    {
+        Retry.Run($"{Name} mounts the share", () => Tool.Run(Inside(NfsServer.MountCommand(this))));
+        // While the share is busy, a forced unmount only fails its requests. A complete one would wait for the server.
+        shareUser = Tool.Start("nsenter", "-t", $"{holder.Id}", "-m", "env", "-C", Path.GetFullPath("share"), "sleep", "infinity");
+    }
+
+    string[] Inside(string[] line) =>
+    [
+        "nsenter", "-t", $"{holder.Id}", "-m", "-n", "-u", "env", "-C", Environment.CurrentDirectory, $"SPM_CONFIG_DIR={Home}/etc",
+        .. Devices is null ? [] : new[] { $"LD_PRELOAD={UserModeLinux.OwnMaps}" }, .. line,
+    ];
+
+    void KillProcesses()
+    {
+        // A process leaves its namespaces before it closes its files, which may wait for a map or for the NFS server.
+        HashSet<int> dying = [];
+        Retry.Until($"the processes of {Name} exit", () =>
+        {
+            var killed = Processes().FindAll(process => Libc.Kill(process, Libc.Sigkill) == 0);
+            if (!UserModeLinux.IsNeededBy(layout.Platform))
+            {
+                return killed is [];
+            }
+            dying.UnionWith(killed);
+            Devices?.FailWaiting();
+            if (shareUser is not null)
+            {
+                Retry.Try(() => Tool.Run(Inside(NfsServer.AbortCommand)));
+            }
+            return dying.All(process => !Directory.Exists($"/proc/{process}"));
+        });
     }
 
     List<int> Processes() =>

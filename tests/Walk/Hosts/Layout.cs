@@ -6,4 +6,7 @@ namespace OvirtSpm.Walk.Hosts;
 /// <param name="FailsSpm">Whether each step has a failure, and each failure strikes the SPM of the first domain.</param>
 /// <param name="ReducesSnapshots">Whether snapshots must return their unused extents, which 1.1.0 does not do.</param>
 sealed record Layout(string SpareKind, string Takeover, string Messages, bool Discards, bool LongOutages, bool Subclusters, bool FailsSpm,
-    bool IoThreads, bool ReducesSnapshots);
+    bool IoThreads, bool ReducesSnapshots, Platform Platform)
+{
+    public bool Has(Platform part) => Platform.HasFlag(part);
+}

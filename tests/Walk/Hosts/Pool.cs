@@ -8,7 +8,6 @@ sealed class Pool(string program, Layout layout)
     public const string Main = "main", Spare = "spare", ExtraLun = "extra";
 
     public static readonly string[] Domains = [Main, Spare], Luns = [Main, Spare, ExtraLun];
-    public static readonly TimeSpan IoTimeout = TimeSpan.FromSeconds(2);
 
     readonly ConcurrentDictionary<string, Disk> disks = [];
 
@@ -16,7 +15,12 @@ sealed class Pool(string program, Layout layout)
 
     public Layout Layout => layout;
 
-    public Clients Clients { get; } = new(program);
+    public TimeSpan IoTimeout => IoTimeoutOf(layout);
+
+    /// <summary>Far more than anything takes that does not hang.</summary>
+    public TimeSpan HangLimit => Hang.Limit * SlowdownOf(layout);
+
+    public Clients Clients { get; } = new(program, IoTimeoutOf(layout));
 
     public List<Host> Hosts { get; private set; } = [];
 
@@ -73,13 +77,18 @@ sealed class Pool(string program, Layout layout)
     {
         SetEnvironment();
         Tool.Shell($"""
-            mkdir tmp dev luns logs share
+            mkdir -p tmp dev luns logs share
             mount -t tmpfs -o mode=755 walk tmp
             mount -t tmpfs walk /run
             ip link add switch up type bridge
             cd luns; truncate -s 10G {string.Join(' ', Luns)}
             """);
         Vm.WriteFirmware();
+        if (layout.Has(Platform.Nfs))
+        {
+            // A short outage stays within the lease, and a long one outlasts it.
+            NfsServer.Export(lease: 10 * IoTimeout);
+        }
         Hosts = [new(this, "a", 1), new(this, "b", 2), new(this, "c", 3)];
         Task.WaitAll(Domains.Select(domain => Background.Start(() =>
         {
@@ -95,6 +104,10 @@ sealed class Pool(string program, Layout layout)
         foreach (var host in Hosts)
         {
             Background.Start(host.Gateway.Supervise);
+            if (host.Libvirt is { } libvirt)
+            {
+                Background.Start(libvirt.Daemon.Supervise);
+            }
             Background.Start(() => PowerSwitch.Serve(this, host));
         }
     }
@@ -110,6 +123,10 @@ sealed class Pool(string program, Layout layout)
            select Background.Start(() => File.WriteAllText($"logs/{node}.{route}.json", $"{node.Get(route)}")),
     ], TimeSpan.FromSeconds(5));
 
+    static int SlowdownOf(Layout layout) => UserModeLinux.IsNeededBy(layout.Platform) ? UserModeLinux.Slowdown : 1;
+
+    static TimeSpan IoTimeoutOf(Layout layout) => TimeSpan.FromSeconds(2 * SlowdownOf(layout));
+
     /// <summary>Leaves a deleted volume's data in the first free extents. No new disk may ever show it.</summary>
     void LeaveStaleData(string domain)
     {
@@ -122,7 +139,7 @@ sealed class Pool(string program, Layout layout)
         File.Delete(file);
     }
 
-    static void SetEnvironment()
+    void SetEnvironment()
     {
         foreach (var name in Environment.GetEnvironmentVariables().Keys.Cast<string>().Where(name =>
             name.StartsWith("SPM_", StringComparison.Ordinal) || name.EndsWith("_proxy", StringComparison.OrdinalIgnoreCase)))
@@ -131,7 +148,8 @@ sealed class Pool(string program, Layout layout)
         }
         (string, string)[] variables =
         [
-            ("SPM_EXIT_CODES", "detailed"), ("SPM_TRACE", "1"), ("SPM_DOMAIN_TIMEOUT", "20"), ("TMPDIR", Path.GetFullPath("tmp")),
+            ("SPM_EXIT_CODES", "detailed"), ("SPM_TRACE", "1"), ("SPM_DOMAIN_TIMEOUT", $"{10 * IoTimeout.Seconds}"),
+            ("TMPDIR", Path.GetFullPath("tmp")),
             // These save CPU time; tests/run.sh explains them.
             ("DOTNET_TC_CallCountThreshold", "800"), ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0"), ("DOTNET_EnableDiagnostics", "0"),
             ("DOTNET_EnableWriteXorExecute", "0"), ("SSL_CERT_FILE", "/dev/null"), ("SSL_CERT_DIR", "/nonexistent"),

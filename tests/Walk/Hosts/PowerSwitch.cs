@@ -27,7 +27,7 @@ static class PowerSwitch
                 File.Delete($"{agent}.off");
             }
             // R39: an SPM that dies between 'off' and 'on' leaves the machine to the operator.
-            if (File.Exists($"{agent}.on") || IsOff(host) && Transcript.Elapsed - offSince > 15 * Pool.IoTimeout)
+            if (File.Exists($"{agent}.on") || IsOff(host) && Transcript.Elapsed - offSince > 15 * pool.IoTimeout)
             {
                 File.Delete($"{agent}.is-off");
                 host.PowerOn();

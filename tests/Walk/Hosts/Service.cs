@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace OvirtSpm.Walk.Hosts;
 
-/// <summary>A node or a gateway, which is restarted as systemd would.</summary>
+/// <summary>A node, a gateway or libvirtd, which is restarted as systemd would.</summary>
 sealed class Service(Host host, string name, string[] line)
 {
     readonly Lock gate = new();
@@ -14,7 +14,7 @@ sealed class Service(Host host, string name, string[] line)
         ConnectCallback = async (_, stop) =>
         {
             var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint($"{host.Home}/{name}/run/api.sock"), stop);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(host.ApiSocketOf(name)), stop);
             return new NetworkStream(socket, ownsSocket: true);
         },
     }) { Timeout = TimeSpan.FromSeconds(30) };

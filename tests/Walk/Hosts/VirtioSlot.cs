@@ -18,9 +18,9 @@ sealed record VirtioSlot(int Number)
 
     public int ReadBuffer => 8 * MiB + Vm.MaxBlocks * BlockBytes * Number;
 
-    int AvailableIndex => Descriptors + 0x1002;
+    public int PciSlot => 4 + Number;
 
-    int PciSlot => 4 + Number;
+    int AvailableIndex => Descriptors + 0x1002;
 
     int Ports => 0xC000 + 0x100 * Number;
 

@@ -21,26 +21,13 @@ sealed class Vm
     LineSocket qtest = null!;
     bool isStopped;
 
-    /// <param name="disks">The options that the activation of each disk printed.</param>
-    public Vm(Host host, IReadOnlyList<string> disks, bool hasIoThreads, bool isIncoming)
+    /// <param name="start">Returns its QEMU.</param>
+    public Vm(Host host, int number, bool hasIoThreads, Func<Vm, Process> start)
     {
-        HasIoThreads = hasIoThreads;
-        (Host, powerCuts, Number) = (host, host.PowerCuts, Interlocked.Increment(ref started));
-        process = host.StartLogged(Name,
-        [
-            "qemu-system-x86_64", "-nodefaults", "-display", "none", "-accel", "tcg,tb-size=1", "-cpu", "486", "-m", "16",
-            "-bios", "tmp/firmware", "-device", $"loader,file=tmp/patterns,addr={Patterns},force-raw=on",
-            "-qmp", $"unix:{Qmp},server=on,wait=off", "-qmp", $"unix:{Qmp}.own,server=on,wait=off",
-            "-qtest", $"unix:{Qmp}.test,server=on,wait=off", "-qtest-log", "none",
-            .. disks.SelectMany((disk, number) => new VirtioSlot(number).Options(disk, hasIoThreads).Split(' ')),
-            .. isIncoming ? ["-incoming", "defer"] : new[] { "-S" },
-        ]);
+        (Host, powerCuts, Number, HasIoThreads) = (host, host.PowerCuts, number, hasIoThreads);
+        process = start(this);
         Retry.Until($"{Name} starts", () => HasExited || Retry.Try(() => qtest = new LineSocket($"{Qmp}.test")) is null);
-        Retry.Unless(Retry.Try(() => Execute("query-status")) is null, $"{Name} did not start: {Log}");
-        if (!isIncoming)
-        {
-            Boot(disks.Count);
-        }
+        Retry.Unless(qtest is not null, $"{Name} did not start: {Log}");
     }
 
     public enum Request { Read = 0, Write = 1, Flush = 4, Discard = 11, Zero = 13 }
@@ -51,18 +38,55 @@ sealed class Vm
 
     public bool HasIoThreads { get; }
 
-    public string Name => $"vm{Number}";
+    public string Name => NameOf(Number);
 
-    public string Qmp => $"{Host.Home}/{Name}";
+    public string Qmp => Host.Libvirt is null ? $"{Host.Home}/{Name}" : $"{Host.Home}/run/guests/{Name}";
 
     public bool HasExited => process.HasExited;
 
     /// <summary>Whether the walk has ended this process.</summary>
     public bool WasStopped => isStopped || Host.PowerCuts != powerCuts;
 
-    public string State => Execute("query-status")["return"].Text("status");
+    /// <summary>Whether its host was cut off from the NFS server for longer than the server's lease.</summary>
+    public bool MayHaveLostLocks { get; set; }
 
-    public string Log => File.Exists($"logs/{Host}-{Name}.log") ? File.ReadAllText($"logs/{Host}-{Name}.log") : "";
+    public string State => Host.Libvirt?.StateOf(Name) ?? Execute("query-status")["return"].Text("status");
+
+    public string Log => File.Exists(LogFile) ? File.ReadAllText(LogFile) : "";
+
+    string LogFile => Host.Libvirt is null ? $"logs/{Host}-{Name}.log" : $"logs/{Host}-libvirt/qemu/{Name}.log";
+
+    public static int NextNumber() => Interlocked.Increment(ref started);
+
+    public static string NameOf(int number) => $"vm{number}";
+
+    /// <summary>What QEMU needs for the driver, besides the firmware.</summary>
+    public static string[] DriverOptions(string qmp) =>
+    [
+        "-device", $"loader,file={Path.GetFullPath("tmp/patterns")},addr={Patterns},force-raw=on",
+        "-qtest", $"unix:{qmp}.test,server=on,wait=off", "-qtest-log", "none",
+    ];
+
+    /// <summary>Starts QEMU without a manager.</summary>
+    /// <param name="disks">The options that the activation of each disk printed.</param>
+    public static Vm Start(Host host, IReadOnlyList<string> disks, bool hasIoThreads, bool isIncoming)
+    {
+        var vm = new Vm(host, NextNumber(), hasIoThreads, vm => host.StartLogged(vm.Name,
+        [
+            "qemu-system-x86_64", "-nodefaults", "-display", "none", "-accel", "tcg,tb-size=1", "-cpu", "486", "-m", "16",
+            "-bios", "tmp/firmware", "-qmp", $"unix:{vm.Qmp},server=on,wait=off", "-qmp", $"unix:{vm.Qmp}.own,server=on,wait=off",
+            .. DriverOptions(vm.Qmp),
+            .. disks.SelectMany((disk, number) => new VirtioSlot(number).Options(disk, hasIoThreads).Split(' ')),
+            .. isIncoming ? ["-incoming", "defer"] : new[] { "-S" },
+        ]));
+        Retry.Unless(Retry.Try(() => vm.Execute("query-status")) is null, $"{vm.Name} did not start: {vm.Log}");
+        if (!isIncoming)
+        {
+            vm.Boot(disks.Count);
+            vm.Execute("cont");
+        }
+        return vm;
+    }
 
     public static void WriteFirmware()
     {
@@ -75,6 +99,20 @@ sealed class Vm
         byte[] reset = [0xEA, 0x00, 0x00, 0x00, 0xF0, .. new byte[11]];  // jmp 0xf000:0
         File.WriteAllBytes("tmp/firmware", [.. code, .. new byte[0xFFF0 - code.Length], .. reset]);
         File.WriteAllBytes("tmp/patterns", Content.Zeros(Stamps * BlockBytes).Write(0, Stamps, stamp: 1).ToBytes());
+    }
+
+    /// <summary>Prepares the devices of a guest that has not run yet.</summary>
+    public void Boot(int disks)
+    {
+        string[] commands =
+        [
+            .. Enumerable.Range(0, disks).SelectMany(number => new VirtioSlot(number).SetupCommands()),
+            // Interrupt controller: only the timer, at vector 8, with automatic end of interrupt.
+            "outb 0x20 0x11", "outb 0x21 8", "outb 0x21 4", "outb 0x21 3", "outb 0x21 0xfe", "writel 0x20 0xf0000000",
+            // Timer: 36 Hz.
+            "outb 0x43 0x34", "outb 0x40 0", "outb 0x40 0x80",
+        ];
+        Array.ForEach(commands, command => Send(command));
     }
 
     public void Stop(int signal)
@@ -120,20 +158,6 @@ sealed class Vm
         // The reply is truncated if QEMU was killed.
         Retry.Unless(Peek($"readb {slot.Status}") == 0, "QEMU is exiting");
         return Convert.FromBase64String(data);
-    }
-
-    void Boot(int disks)
-    {
-        string[] commands =
-        [
-            .. Enumerable.Range(0, disks).SelectMany(number => new VirtioSlot(number).SetupCommands()),
-            // Interrupt controller: only the timer, at vector 8, with automatic end of interrupt.
-            "outb 0x20 0x11", "outb 0x21 8", "outb 0x21 4", "outb 0x21 3", "outb 0x21 0xfe", "writel 0x20 0xf0000000",
-            // Timer: 36 Hz.
-            "outb 0x43 0x34", "outb 0x40 0", "outb 0x40 0x80",
-        ];
-        Array.ForEach(commands, command => Send(command));
-        Execute("cont");
     }
 
     JsonNode Execute(string command)

@@ -49,7 +49,7 @@ static class BackupOperations
         Thread.Sleep(user.Random.Next(1000));
         user.AwaitEndOfFailure();
         var export = task["guest"]!["exports"]![0]!;
-        var data = Image.Read($"nbd+unix:///{export["volume"]}?socket={export["socket"]}", "raw");
+        var data = Image.Read($"nbd+unix:///{export["volume"]}?socket={vm.Host.Outside(export.Text("socket"))}", "raw");
         user.Spm($"task finish {task["task"]} --domain {disk.Domain}");
         backup.Verify($"the served backup of {disk.Name}", data);
     });

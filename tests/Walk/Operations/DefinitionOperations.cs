@@ -1,6 +1,6 @@
 namespace OvirtSpm.Walk.Operations;
 
-/// <summary>Registered guests. The hosts have no libvirt, so definitions come from files, and each lasts for one operation.</summary>
+/// <summary>Registered guests. Definitions come from files, and each lasts for one operation.</summary>
 static class DefinitionOperations
 {
     static readonly (string, string) feature = ("guest", "unregister");

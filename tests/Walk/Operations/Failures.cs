@@ -15,6 +15,11 @@ static class Failures
         Failure("power-off", PowerOff),
         Failure("kill-qemu", KillQemu) with { When = pool => pool.Guests is not [] },
         Failure("interrupt-client", outage => outage.User.Pool.Clients.Interrupt(outage.User.Random.Pick([Libc.Sigint, Libc.Sigkill]))),
+        Failure("hang-nfs", outage => CutNfs(outage, outage.User.Pool.Hosts)) with { Needs = Platform.Nfs },
+        Failure("cut-nfs", outage => CutNfs(outage, [outage.Host])) with { Needs = Platform.Nfs },
+        Failure("restart-nfs", RestartNfs) with { Needs = Platform.Nfs },
+        Failure("kill-libvirtd", outage => outage.Host.Libvirt!.Daemon.WhileDown(Libc.Sigkill, outage.Wait))
+            with { Needs = Platform.Libvirt },
     ];
 
     static Operation Failure(string name, Action<Outage> inject) => new(name, user =>
@@ -28,7 +33,7 @@ static class Failures
             (domain, spm, host) = (Pool.Main, pool.Spms[Pool.Main], pool.Spms[Pool.Main]);
         }
         var isLong = random.OneIn(2) && pool.Layout.LongOutages;
-        var duration = Pool.IoTimeout * ((isLong ? 14 : 0) + 3 * random.NextDouble());
+        var duration = pool.IoTimeout * ((isLong ? 14 : 0) + 3 * random.NextDouble());
         // The delay scales with the speed of the machine. Waiting for a few writes then tends to hit the middle of a commit.
         Thread.Sleep(pool.Clients.TypicalDuration * (0.3 + 1.3 * random.NextDouble()));
         if (random.Next(4) < (isLong ? 3 : 1))
@@ -65,6 +70,29 @@ static class Failures
         outage.Host.SetLink(isUp: false);
         outage.Wait();
         outage.Host.SetLink(isUp: true);
+        ExpectLostLocks(outage, [outage.Host]);
+    }
+
+    static void CutNfs(Outage outage, List<Host> hosts)
+    {
+        NfsServer.WhileCutOff(hosts, outage.Wait);
+        ExpectLostLocks(outage, hosts);
+    }
+
+    /// <summary>The hosts reclaim their locks, however long the server is down.</summary>
+    static void RestartNfs(Outage outage)
+    {
+        NfsServer.Stop();
+        outage.Wait();
+        NfsServer.Start();
+    }
+
+    static void ExpectLostLocks(Outage outage, List<Host> hosts)
+    {
+        if (outage.IsLong && outage.User.Pool.Layout.Has(Platform.Nfs))
+        {
+            outage.User.Pool.Guests.FindAll(guest => hosts.Contains(guest.Vm.Host)).ForEach(guest => guest.Vm.MayHaveLostLocks = true);
+        }
     }
 
     static void PowerOff(Outage outage)
@@ -75,7 +103,7 @@ static class Failures
         if (outage.IsLong && user.Random.OneIn(2) && !host.IsOn)
         {
             var confirmation = Background.Start(() => Retry.Try(() => user.Spm($"host confirm-dead {host} --yes {host}")));
-            Fault.Unless(confirmation.Wait(Hang.Limit), "confirm-dead does not finish");
+            Fault.Unless(confirmation.Wait(user.Pool.HangLimit), "confirm-dead does not finish");
         }
         if (!PowerSwitch.IsOff(host))
         {

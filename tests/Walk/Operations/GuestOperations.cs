@@ -36,8 +36,7 @@ static class GuestOperations
         {
             if (disk.Guest is { HasEnded: true, Vm: var vm })
             {
-                Forget(user, vm);
-                Deactivate(user, disk, vm.Host);
+                Release(user, disk, vm);
                 (disk.Guest, disk.Siblings) = (null, []);
             }
         }
@@ -45,6 +44,19 @@ static class GuestOperations
         {
             disk.GuestLock.Exit();
         }
+    }
+
+    static void Release(Operator user, Disk disk, Vm vm)
+    {
+        if (vm.Host.Libvirt is null)
+        {
+            Forget(user, vm);
+            Deactivate(user, disk, vm.Host);
+            return;
+        }
+        user.Pool.Hosts.ForEach(host => host.Libvirt!.Undefine(vm.Name));
+        Retry.Unless(!user.Pool.Volumes().Exists(volume => volume.Image == disk.Top!.Image && volume.IsActiveOn(vm.Host)),
+            $"the node of {vm.Host} has not released {disk.Name}");
     }
 
     static void Forget(Operator user, Vm vm)
@@ -77,15 +89,20 @@ static class GuestOperations
     static void Start(Operator user, List<Disk> disks) => WithGuestLocks(disks, () =>
     {
         var (host, vm, layout) = (user.AnyHost, (Vm)null!, user.Pool.Layout);
-        Retry.Run($"start a guest on {disks[0].Name}", () =>
-            vm = new Vm(host, disks.ConvertAll(disk => user.Spm($"volume activate {disk}", host)), layout.IoThreads, isIncoming: false));
+        var domainNumber = host.Libvirt is null ? 0 : Vm.NextNumber();
+        Retry.Run($"start a guest on {disks[0].Name}", () => vm = host.Libvirt is null
+            ? Vm.Start(host, disks.ConvertAll(disk => user.Spm($"volume activate {disk}", host)), layout.IoThreads, isIncoming: false)
+            : LibvirtGuests.Start(user, host, domainNumber, disks));
         foreach (var (number, disk) in disks.Index())
         {
             disk.Siblings = disks.FindAll(other => other != disk);
             disk.Guest = new Guest(disk, vm, new VirtioSlot(number), new Random(user.Seed + number), layout.Discards);
             Background.Start(disk.Guest.Run);
         }
-        user.Finish($"guest watch --qmp {vm.Qmp} --domain {disks[0].Domain} --on {host}", () => vm.HasExited);
+        if (host.Libvirt is null)
+        {
+            user.Finish($"guest watch --qmp {vm.Qmp} --domain {disks[0].Domain} --on {host}", () => vm.HasExited);
+        }
     });
 
     static void WithGuestLocks(List<Disk> disks, Action action)
@@ -113,7 +130,7 @@ static class GuestOperations
         guest.ReadBadBlock(() => luns.HasBadBlocks = true);
         Retry.Until($"a read of {disk.Name} fails", () => guest.HasEnded || luns.BadReads > before);
         Transcript.Add($"# a read of {disk.Name} fails on {guest.Vm.Host}");
-        for (var end = Transcript.Elapsed + 3 * Pool.IoTimeout; Transcript.Elapsed < end; Thread.Sleep(200))
+        for (var end = Transcript.Elapsed + 3 * user.Pool.IoTimeout; Transcript.Elapsed < end; Thread.Sleep(200))
         {
             Retry.Try(() => sizes.UnionWith(
                 user.Pool.Volumes(disk.Domain).Where(volume => volume.Uuid == disk.Top!.Uuid).Select(volume => volume.AllocatedBytes)));
@@ -145,8 +162,14 @@ static class GuestOperations
             {
                 return;
             }
+            if (host.Libvirt is not null)
+            {
+                var arrived = LibvirtGuests.Migrate(user, source, host);
+                guests.ForEach(guest => guest.Vm = arrived ?? source);
+                return;
+            }
             var prepared = disks.ConvertAll(one => user.Spm($"guest migrate-prepare {one}", host));
-            var target = new Vm(host, prepared, source.HasIoThreads, isIncoming: true);
+            var target = Vm.Start(host, prepared, source.HasIoThreads, isIncoming: true);
             var failed = Retry.Try(() =>
                 user.Spm($"guest migrate --qmp {target.Qmp} --via tcp:{host.Address}:{4000 + target.Number} --domain {disk.Domain}", host));
             if (failed is not null && !HasArrived(user, disk, source, target))
@@ -159,7 +182,7 @@ static class GuestOperations
             Retry.Until($"{source.Name} exits after its migration", () => source.HasExited);
         });
         guests.ForEach(guest => guest.IsMigrating = false);
-        if (guests[0].Vm == source)
+        if (guests[0].Vm == source && host.Libvirt is null)
         {
             disks.ForEach(one => Retry.Run($"undo the preparation of {one.Name}", () => Deactivate(user, one, host)));
         }

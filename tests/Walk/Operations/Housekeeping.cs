@@ -16,6 +16,7 @@ static class Housekeeping
             if (pool.Clients.LacksSpace || seconds % 4 == 0)
             {
                 Retry.Try(() => MakeRoom(user));
+                pool.Disks.ForEach(disk => Retry.Try(() => StopIfLockIsLost(disk)));
                 Array.ForEach(Pool.Domains, domain => Retry.Try(() => CancelTransfers(user, domain)));
             }
         }
@@ -32,6 +33,16 @@ static class Housekeeping
             user.Spm($"volume delete {ballast.Uuid} --domain main");
         }
         pool.Clients.LacksSpace = false;
+    }
+
+    /// <summary>A guest whose locks the NFS server has revoked is paused for good.</summary>
+    static void StopIfLockIsLost(Disk disk)
+    {
+        if (disk is { Domain: Pool.Spare, Guest.Vm: { MayHaveLostLocks: true, HasExited: false } vm }
+            && vm.State is "io-error" or "paused (I/O error)")
+        {
+            vm.Stop(Libc.Sigkill);
+        }
     }
 
     static void CancelTransfers(Operator user, string domain)

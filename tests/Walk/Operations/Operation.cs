@@ -31,6 +31,9 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
 
     public bool IsFailure { get; init; }
 
+    /// <summary>What the layout must have.</summary>
+    public Platform Needs { get; init; }
+
     /// <summary>A word in a command's help that earlier releases lack.</summary>
     public (string Command, string Word)? Requires { get; init; }
 

@@ -74,6 +74,7 @@ static class SpaceOperations
     static void GrowLun(Operator user)
     {
         Tool.Run("truncate", "-s", "+512M", $"luns/{Pool.ExtraLun}");
+        user.Pool.Hosts.ForEach(host => host.Devices?.Rescan());
         user.Finish("domain resize-device --domain main");
     }
 
@@ -96,7 +97,9 @@ static class SpaceOperations
         Transcript.Add($"# the first {erasedBytes} bytes of the LUN are erased");
         using var lun = LunView.OpenShared($"luns/{Pool.Main}");
         RandomAccess.Write(lun, new byte[erasedBytes], 0);
-        user.Finish($"domain repair --domain {user.Pool.Location(Pool.Main)} --archive {user.AnyHost.Home}/main --save tmp --wait --yes");
+        var host = user.AnyHost;
+        var archive = host.Outside(host.StateOf(Pool.Main));
+        user.Finish($"domain repair --domain {user.Pool.Location(Pool.Main)} --archive {archive} --save tmp --wait --yes");
     }
 
     static void RestoreMetadata(Operator user)
