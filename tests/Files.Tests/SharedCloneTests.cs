@@ -73,6 +73,23 @@ public sealed class SharedCloneTests : IDisposable
         await spm.StopAsync();
     }
 
+    [Fact]
+    public async Task Wiping_a_disk_that_shares_its_blocks_needs_less_space_than_its_data()
+    {
+        using var share = await MountAsync("xfs");
+        var spm = await share.LeadAsync();
+        var source = share.FileOf((await spm.CreateAsync(size: OddBytes, format: "raw", alias: "disk")).Volume);
+        Write(source, "raw", $"1 0 {DataBytes}");
+        var clone = await spm.AskAsync(CloneRequest("raw"));
+        Tool.Run("fallocate", "-l", $"{new DriveInfo(mounted).AvailableFreeSpace - 24 * MiB}", $"{mounted}/fill");
+
+        await spm.AskAsync(new DeleteVolumeRequest("disk", Wipe: true));
+
+        Assert.Equal(clone.Volume, Assert.Single(await share.ListAsync()).Volume);
+        Qemu.Reads(share.FileOf(clone.Volume), 1, "0", $"{DataBytes}", "raw");
+        await spm.StopAsync();
+    }
+
     [Theory, InlineData("ext4"), InlineData("xfs", "-m", "reflink=0")]
     public async Task Written_zeros_become_holes_where_the_file_system_cannot_share(string fileSystem, params string[] options)
     {
