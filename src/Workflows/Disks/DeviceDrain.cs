@@ -15,6 +15,9 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
 
+    /// <summary>The snapshots of this run, which an SPM before version 1.2.0 does not label.</summary>
+    readonly HashSet<string> taken = [];
+
     /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>
     public async Task RunAsync()
     {
@@ -67,6 +70,7 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             var before = await DiskCatalog.SummaryAsync(node, disk);
             await quiet.ChangeAsync(disk, null, new GuestWork.Snapshot(Snapshot.FreeNameIn(before), "off"),
                 stopped: () => throw Refusal.Conflict("No watched guest runs on it: deactivate it."));
+            taken.Add(before.Top.Volume);
             await TemporarySnapshot.LabelAsync(node, before.Top);
             return null;
         }
@@ -82,8 +86,9 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
         var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, context.Stop));
         foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
         {
-            if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
+            if (disk.Snapshots.FirstOrDefault(one => Snapshot.Is(one) || taken.Contains(one.Volume)) is { } left)
             {
+                taken.Remove(left.Volume);
                 await quiet.RunAsync(new DeleteSnapshotRequest(DiskSummary.SnapshotName(left)) { Disk = disk.Top.Volume });
             }
         }

@@ -18,9 +18,13 @@ sealed record TemporarySnapshot(string Name)
     /// <remarks>This is a second request, because an earlier SPM recognizes a completed snapshot by its exact description.</remarks>
     public static async Task LabelAsync(IStoragePool pool, VolumeReply formerTop)
     {
-        if (formerTop.Part is not null)
+        try
         {
             await pool.AskAsync(new VolumeChange.Set { Volume = formerTop.Volume, Temporary = true });
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.Invalid)
+        {
+            // An SPM before version 1.2.0 finds no change in this request. Only an interrupted run would need the label.
         }
     }
 }

@@ -5,6 +5,29 @@ namespace OvirtSpm.Workflows.Tests.Disks;
 public sealed class DeviceDrainTests
 {
     [Fact]
+    public async Task A_drain_merges_its_snapshot_although_the_SPM_does_not_label_it()
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        var written = (await node.AskAsync(new GetVolumeRequest("db"))).Volume;
+        var disk = RunningDisk.On(node);
+        var guest = node.Intercept;
+        node.Intercept = request => request switch
+        {
+            VolumeChange.Set => throw Refusal.Invalid("no change was specified."),
+            DrainDeviceRequest when disk.Kinds.Any() => new DrainDeviceReply("/dev/old", 0, 0, []),
+            DrainDeviceRequest => new DrainDeviceReply("/dev/old", 0, 1, [new(written, "it is active.", IsWritten: true)]),
+            _ => guest(request),
+        };
+        var context = new TestCommand([node]).Context;
+        await using var client = context.Connect(node.Url);
+
+        await new DiskRunner(context, client).RunAsync(new DrainLunRequest("/dev/old"));
+
+        await node.AssertDiskAsync("db", "monday");
+    }
+
+    [Fact]
     public async Task An_interrupted_drain_of_a_LUN_is_completed_by_repeating_it()
     {
         await using var node = await TestNode.StartAsync();
