@@ -154,6 +154,9 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             case MapChange.Write write:
                 await domain.Spm.WriteAsync(write.Sector.OffsetBytes, write.Sector.Bytes);
                 break;
+            case MapChange.HeldByOther earlier when earlier.Owner.MachineId == self.MachineId:
+                throw Refusal.Unavailable(
+                    $"host id {hostId} still has entries from an earlier boot. Its node clears them when it has joined; try again then.");
             case MapChange.HeldByOther other:
                 throw Refusal.Conflict(
                     $"the activation map of host id {hostId} holds entries of machine {other.Owner.MachineId}, boot {other.Owner.BootId}. Only that machine may clear them. Use another host id.");

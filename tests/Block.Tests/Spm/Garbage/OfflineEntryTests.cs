@@ -62,6 +62,18 @@ public sealed class OfflineEntryTests
         Assert.False((await term.MapsOf(7).ReadOwnAsync()).IsIdle);
     }
 
+    [Fact]
+    public async Task A_rebooted_host_is_told_to_wait_for_its_node_to_clear_the_earlier_entries()
+    {
+        var (_, _, term) = await clock.SpmAsync();
+        await new ActivationMaps(term.Domain, 7, TestDomain.ThisMachine).SetAsync(5, ActivationMode.ReadWrite, 1);
+        var rebooted = new ActivationMaps(term.Domain, 7, TestDomain.ThisMachine with { BootId = Guid.NewGuid() });
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => rebooted.SetAsync(5, ActivationMode.Inactive, 2));
+
+        Assert.Equal(RefusalCode.Unavailable, refused.Code);
+    }
+
     /// <summary>Joins under an offline host id, says on the LUN that it works on slot 5, and is never heard of again.</summary>
     async Task<MemoryLun> KilledVerbAsync(MemoryLun lun, TestTerm term, Guid machine)
     {
