@@ -3,8 +3,8 @@ namespace OvirtSpm.VolumeOps;
 /// <summary>R24: reports the journal's record of a request as a task, even if a former SPM handled it.</summary>
 static class TaskRecall
 {
-    const string Recovery = "its SPM has stopped. The present one completes it or rolls it back once that host has returned or is fenced. "
-        + "If that host is powered off, see 'spm host confirm-dead'.";
+    const string Recovery = "it was interrupted, and the SPM will complete it or roll it back. 'spm journal show' shows what that waits "
+        + "for. If it is a former SPM's host that is powered off, see 'spm host confirm-dead'.";
 
     /// <param name="describe">Describes a volume's current state; null if it has been deleted.</param>
     /// <returns>Null if the journal has no record of the request.</returns>

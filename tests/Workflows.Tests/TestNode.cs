@@ -113,11 +113,23 @@ sealed class TestNode : INodeService
         var choice = new TestChoice((ulong)domain.GetHashCode());
         pool = new BlockStoragePool(
             Term.Term, Term.Maps, member, Imager, choice, TimeProvider.System, new PoolCounters(), new ListLogger());
-        tasks = new NodeTasks(() => pool, new RequestIds(1, Guid.NewGuid()), TimeProvider.System);
-        Transfers = new NodeTransfers(tasks, () => pool, TimeProvider.System);
+        ForgetTasks();
         Intercept = _ => null;
         Watched.Clear();
         Active.Clear();
+    }
+
+    /// <summary>Leaves only the journal's record of each task, as after a failover.</summary>
+    public void ForgetTasks()
+    {
+        tasks = new NodeTasks(() => pool, new RequestIds(1, Guid.NewGuid()), TimeProvider.System);
+        Transfers = new NodeTransfers(tasks, () => pool, TimeProvider.System);
+    }
+
+    public async Task StopAnsweringAsync()
+    {
+        await server.StopAsync();
+        listener.Dispose();
     }
 
     public Task<IReadOnlyList<VolumeReply>> VolumesAsync() => AskAsync(new ListVolumesRequest());
@@ -186,8 +198,7 @@ sealed class TestNode : INodeService
 
     public async ValueTask DisposeAsync()
     {
-        await server.StopAsync();
+        await StopAnsweringAsync();
         await server.DisposeAsync();
-        listener.Dispose();
     }
 }

@@ -16,7 +16,18 @@ sealed class TransferDelegate(IDelegatedStorage storage, Func<string, NodeClient
         var spm = connect(spmUrl);
         var described = await spm.DelegateAsync(transfer, new DelegationRequest(DelegationSteps.Describe));
         var writer = $"{Guid.NewGuid()}";
-        Task AskAsync(string step, long bytes) => spm.DelegateAsync(transfer, new(step, described.Session, writer, bytes));
+        async Task AskAsync(string step, long bytes)
+        {
+            try
+            {
+                await spm.DelegateAsync(transfer, new(step, described.Session, writer, bytes));
+            }
+            catch (Refusal silent) when (silent.TransportError is { } why)
+            {
+                // The reason lets the command start over after a quick takeover.
+                throw Refusal.Unavailable(SpmSilence.Of(null, spmUrl).Describe(why)).Because(FailoverReasons.SpmLost);
+            }
+        }
 
         List<ImageLayer> layers = [.. described.Layers.Select(ImageLayer.Of)];
         if (!described.IsUpload)

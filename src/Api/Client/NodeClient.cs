@@ -158,12 +158,13 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     public Task<TaskReply> CancelTaskAsync(string task) => SendAsync<TaskReply>(HttpMethod.Delete, TaskPath(task));
 
     /// <summary>Cancels a task and waits for it to stop. Errors are ignored.</summary>
+    /// <remarks>A task without a kind is known only from the journal, and its recovery may wait for a dead host without limit.</remarks>
     public async Task EndTaskAsync(string task)
     {
         try
         {
             await CancelTaskAsync(task);
-            while (!(await TaskAsync(task, TimeSpan.FromSeconds(1))).HasEnded)
+            while (await TaskAsync(task, TimeSpan.FromSeconds(1)) is { HasEnded: false, Kind: not "" })
             {
             }
         }

@@ -136,6 +136,23 @@ public sealed class DelegatedTransferTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_loss_of_the_SPM_reaches_the_command_as_a_reason_to_start_over()
+    {
+        await using var channel = await OpenAsync(await BeginUploadAsync());
+        await spm.StopAnsweringAsync();
+        Assert.Equal(FailoverReasons.SpmLost, (await Assert.ThrowsAsync<Refusal>(() => channel.PutAsync(Piece()))).Reason);
+    }
+
+    [Fact]
+    public async Task A_command_does_not_wait_for_the_rollback_of_a_former_SPMs_upload()
+    {
+        var upload = await BeginUploadAsync();
+        spm.ForgetTasks();
+        await atSpm.EndTaskAsync(upload.Transfer).WaitAsync(Hang.Limit, Stop);
+        Assert.Equal("running", (await atSpm.TaskAsync(upload.Transfer)).State);
+    }
+
+    [Fact]
     public async Task A_host_without_its_lease_writes_nothing()
     {
         await using var channel = await OpenAsync(await BeginUploadAsync());
