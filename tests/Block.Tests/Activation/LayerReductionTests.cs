@@ -7,6 +7,7 @@ using OvirtSpm.Linux.Maps;
 using OvirtSpm.Storage.Block.Activation.Mapped;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.Tests.Doubles.Activation;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Block.Tests.Activation;
 
@@ -133,6 +134,22 @@ public class LayerReductionTests
         });
 
         Assert.Equal(Extent, AllocatedBytes);
+    }
+
+    /// <remarks>A file whose image has freed its last clusters is too long in the same way as this snapshot.</remarks>
+    [Fact]
+    public async Task R51_a_moved_snapshot_arrives_without_the_space_beyond_its_image()
+    {
+        await CreateWithHeadroomAsync();
+        top = Guid.NewGuid();
+        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{layer}" });
+        await ExtendAsync();
+        var target = await TestDomain.LeadAsync(await TestDomain.LunAsync(MovePools.There, Extent));
+        var topBytes = term.Work.Find(top)!.AllocatedBytes;
+
+        await new VolumeMove(term.Leaving, target.Arriving).RunAsync($"{top}", new Progress<double>(), default);
+
+        Assert.Equal((Extent, topBytes), (target.Work.Find(layer)!.AllocatedBytes, target.Work.Find(top)!.AllocatedBytes));
     }
 
     async Task CreateWithHeadroomAsync()

@@ -11,8 +11,15 @@ sealed class VolumeGroupTarget(SpmTerm term, VolumeGroupWork work, VolumeRemoval
     public override IReadOnlyList<VolumeSegment> Segments(string volume, IReadOnlyList<SegmentReply> segments) =>
         [.. segments.Select(segment => term.Domain.Devices.Segment(volume, segment))];
 
-    public override Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop) =>
-        creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
+    public override async Task ReceiveAsync(Guid from, MovedVolume volume, FillArrival fill, CancellationToken stop)
+    {
+        var copy = await creation.ReceiveAsync(new ImageOrigin.Arrival(from, volume, fill), stop);
+        // R51: a file can be longer than its image. No host can use the copy yet, and an interrupted move replaces it.
+        if (volume.Slot.Role != VolumeRole.Leaf)
+        {
+            await work.TryReduceReadOnlyAsync(copy);
+        }
+    }
 
     /// <summary>
     /// Makes the copies usable. The slots are written first, so that after a crash the tags still show an incomplete move.
