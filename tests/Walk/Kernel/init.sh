@@ -38,6 +38,8 @@ exec chroot . bash -c '
     stty -F /dev/tty1 -onlcr
     bash /outside/command 2>&1 | cat
     echo "${PIPESTATUS[0]}" >/outside/exit-code
+    cat /proc/net/rpc/nfsd >/outside/logs/nfs-requests.txt
+    dmsetup table >/outside/logs/maps.txt
     sync /outside/exit-code /outside/commands.log /outside/steps /outside/logs/*
     timeout 30 sync -f "$directory"
     echo o >/proc/sysrq-trigger
