@@ -36,6 +36,7 @@ sealed class HostRecognition(HostClaim claim)
             .OrderByDescending(trace => claim.Names(trace.Id)).ThenByDescending(trace => trace.HasEntries).ToList();
         if (candidates.Find(trace => RelationOf(trace) == Relation.Own) is { } own)
         {
+            RefuseTakenName(own, traces);
             return VerdictFor(own.Id, traces);
         }
         foreach (var trace in candidates.Union(traces))
@@ -46,6 +47,17 @@ sealed class HostRecognition(HostClaim claim)
             }
         }
         return VerdictFor(candidates.Find(IsSucceeded)?.Id ?? self.HostId, traces);
+    }
+
+    /// <summary>A host that took the name of a stopped one would keep that from returning to its guests.</summary>
+    void RefuseTakenName(HostTrace own, IReadOnlyList<HostTrace> traces)
+    {
+        var isRenamed = own.Record is { } record && record.Name != self.Name;
+        if (isRenamed && traces.FirstOrDefault(trace => trace.HasEntries && RelationOf(trace) == Relation.Namesake) is { } namesake)
+        {
+            throw Refusal.Conflict($"{Describe(namesake)} has this name, and has volumes active. "
+                + $"Start this node with its former name '{own.Record!.Name}', or choose another one with --name.");
+        }
     }
 
     Relation RelationOf(HostTrace trace)

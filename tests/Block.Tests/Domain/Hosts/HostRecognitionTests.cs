@@ -93,6 +93,20 @@ public sealed class HostRecognitionTests
     }
 
     [Fact]
+    public void A_host_cannot_take_the_name_of_a_stopped_one_that_has_volumes_active()
+    {
+        var claim = ClaimOf(["name", "saved"]);
+        var own = TraceOf(claim, []);
+        var record = own.Record! with { Host = 8, Name = "c", MachineId = Guid.NewGuid(), BootId = Guid.NewGuid() };
+        var stopped = new HostTrace(8, record, "") { HasEntries = true };
+
+        var refusal = Assert.Throws<Refusal>(() => new HostRecognition(claim).Decide([own, stopped]));
+
+        Assert.Contains("its former name 'b'", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(7, new HostRecognition(claim).Decide([own, stopped with { HasEntries = false }]).HostId);
+    }
+
+    [Fact]
     public async Task The_storage_alone_gives_a_node_its_host_id_back_and_exposes_a_clone()
     {
         var domain = await PoolDomain.OpenAsync(await TestDomain.LunAsync());
