@@ -28,16 +28,13 @@ public static class ResumeRule
         if (runStatus is not ("io-error" or "running"))
             return new ResumeDecision.Leave(
                 $"its disks are ready, but the guest is '{runStatus}' for another reason; it resumes when that state clears");
-        // A device of another pool that is merely suspected must not keep the guest paused forever, if one of this pool is suspected too.
-        var suspectsOwn = faults.Any(fault => fault.Kind is FaultKind.Unknown && storage(fault.NodeName) is not null);
-        foreach (var fault in faults)
+        // The nodes of two domains would wait for each other forever. If the other device still fails, it alone causes the next pause.
+        bool IsOwn(DeviceFault fault) => fault.Kind is FaultKind.NoSpace
+            ? hasSpace(fault.NodeName) is not null
+            : storage(fault.NodeName) is not null;
+        foreach (var fault in faults.Any(IsOwn) ? faults.Where(IsOwn) : faults)
         {
-            var reason = fault.Kind switch
-            {
-                FaultKind.NoSpace => AfterFull(fault, hasSpace),
-                FaultKind.Unknown when suspectsOwn && storage(fault.NodeName) is null => null,
-                _ => AfterError(fault, storage),
-            };
+            var reason = fault.Kind is FaultKind.NoSpace ? AfterFull(fault, hasSpace) : AfterError(fault, storage);
             if (reason is not null)
                 return new ResumeDecision.Leave(reason);
         }

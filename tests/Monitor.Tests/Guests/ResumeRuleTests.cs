@@ -29,7 +29,17 @@ public class ResumeRuleTests
 
     [Fact]
     public void Leaves_a_disk_that_is_not_ours_to_others() =>
-        Assert.Contains("not served by this pool", Left("io-error", [Ours, Other], node => node == "ours" ? true : null));
+        Assert.Contains("not served by this pool", Left("io-error", [Other], _ => null));
+
+    [Fact]
+    public void Does_not_wait_for_the_node_of_another_domain_which_would_wait_for_this_one()
+    {
+        static StorageHealth? Storage(string node) => node == "sick" ? new StorageHealth.Healthy() : null;
+        var failed = Other with { Kind = FaultKind.Failed };
+        Assert.IsType<ResumeDecision.Continue>(ResumeRule.Decide("io-error", [Sick, failed], _ => null, Storage));
+        Assert.IsType<ResumeDecision.Continue>(
+            ResumeRule.Decide("io-error", [Ours, Other], node => node == "ours" ? true : null, NotLookedAt));
+    }
 
     [Fact]
     public void Goes_on_when_every_disk_that_failed_has_its_storage_back() => Assert.IsType<ResumeDecision.Continue>(
