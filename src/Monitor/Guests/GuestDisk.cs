@@ -54,6 +54,9 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
     /// <summary>When the disk began to need more space; null while it has enough. Refusals and retries do not reset it.</summary>
     public long? NeededSince { get; set; }
 
+    /// <summary>A request was refused since <see cref="NeededSince"/>.</summary>
+    public bool WasRefused { get; set; }
+
     public DiskState Snapshot => new(volume, NodeName, Watch.Phase, Watch.Paused, Failed, Watch.AllocatedBytes, Watch.MaximumBytes,
         Watch.HighestBytes, Watch.ThresholdBytes, Extends, LastLatency, rate.BytesPerSecond, latency,
         Trouble.Length > 0 ? Trouble : Watch.Detail, Watch.SustainedBytesPerSecond);
@@ -86,7 +89,10 @@ internal sealed class GuestDisk(VolumeKey volume, string nodeName, GrowthRule po
     {
         Extends++;
         LastLatency = took;
-        latency = took > latency ? took : latency + (took - latency) / 8;
+        // A wait for free space or for an SPM says nothing about the next extend. It would make this disk take the space of others.
+        if (!WasRefused)
+            latency = took > latency ? took : latency + (took - latency) / 8;
+        WasRefused = false;
     }
 
     private void Observe(long highestBytes, long timestamp)

@@ -295,6 +295,8 @@ internal sealed class GuestDisks(
         };
         if (isOpen && answer is ExtendAnswer.Extended)
             CountExtend(disk, answered);
+        if (isOpen && answer is ExtendAnswer.Refused)
+            disk.WasRefused = true;
         if (isOpen)
             instruments.Extended(granted: answer is ExtendAnswer.Extended);
         Step(disk, input);

@@ -70,6 +70,20 @@ public sealed class GuestWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_wait_for_free_space_does_not_raise_the_latency_that_decides_the_growth()
+    {
+        spm.Refusal = "the pool is full";
+        Start(200);
+        guest.Write(disks[0], 165);
+        clock.Advance(TimeSpan.FromSeconds(20));
+        spm.Refusal = null;
+        clock.Advance(TimeSpan.FromSeconds(60));
+        var disk = watch.State.Disks[0];
+        Assert.Equal((1L, TimeSpan.Zero), (disk.Extends, disk.ExtendLatency));
+        Assert.True(disk.LastLatency >= TimeSpan.FromSeconds(20));
+    }
+
+    [Fact]
     public void A_slow_answer_for_one_disk_holds_up_no_other()
     {
         Start(200, 200);
