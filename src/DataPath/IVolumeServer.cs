@@ -6,8 +6,8 @@ interface IVolumeServer
     /// <summary>Listens on a new socket with mode 0600, replacing a stale socket of a previous node process.</summary>
     IServedVolume Serve(string socketPath, INbdExport export);
 
-    /// <summary>Whether a program that was connected to this socket before the node restarted is still running.</summary>
-    bool IsAwaited(string socketPath) => false;
+    /// <summary>Describes the running programs that were connected to this socket when it was last closed, and may reconnect.</summary>
+    IReadOnlyList<string> FormerUsers(string socketPath) => [];
 }
 
 interface IServedVolume : IAsyncDisposable
@@ -20,4 +20,9 @@ interface IServedVolume : IAsyncDisposable
     /// <summary>Describes the programs that have the volume open, for error messages; empty if there are none.</summary>
     /// <param name="timeout">How long to wait for clients that are about to disconnect.</param>
     Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([]);
+
+    /// <summary>Records, after disposal, that no program is left with unwritten data or cached tables of the volume.</summary>
+    void ForgetUsers()
+    {
+    }
 }

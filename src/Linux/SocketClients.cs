@@ -51,6 +51,15 @@ sealed class SocketClients
         }
     }
 
+    public void Forget()
+    {
+        lock (guard)
+        {
+            absent.Clear();
+            Changed([]);
+        }
+    }
+
     /// <returns>Display names of the connected clients, and of those that are still running but have not reconnected.</returns>
     public IReadOnlyList<string> Describe(IReadOnlyList<int> connected)
     {

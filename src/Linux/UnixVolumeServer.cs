@@ -38,7 +38,7 @@ sealed class UnixVolumeServer : IVolumeServer
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }
 
-    public bool IsAwaited(string socketPath) => new SocketClients(socketPath).Describe([]).Count > 0;
+    public IReadOnlyList<string> FormerUsers(string socketPath) => new SocketClients(socketPath).Describe([]);
 
     public Stream StreamOf(Socket socket)
     {
@@ -59,6 +59,8 @@ sealed class UnixVolumeServer : IVolumeServer
 
         public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
             clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
+
+        public void ForgetUsers() => clients?.Forget();
 
         public ValueTask DisposeAsync() => server.DisposeAsync();
     }

@@ -24,6 +24,41 @@ public sealed class DeactivationTests
     }
 
     [Fact]
+    public async Task R10_a_volume_that_was_taken_by_force_is_activated_again_only_after_its_guest_has_exited()
+    {
+        var (host, _) = await ActiveAsync();
+        host.Programs.Add("process 4711 (qemu)");
+        await Service(host).DeactivateAsync("disk", force: true);
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => host.Activator.ActivateAsync("disk", readOnly: false));
+        Assert.Contains("was taken from process 4711 (qemu)", refusal.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<Refusal>(() => host.Activator.ActivateAsync("disk", readOnly: true, incoming: true));
+        Assert.True((await host.Maps.ReadOwnAsync()).IsIdle);
+
+        host.Programs.Clear();
+        await host.Activator.ActivateAsync("disk", readOnly: false);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task R10_a_guest_gets_its_volume_back_only_if_no_other_host_has_written_to_it(bool isUsedElsewhere)
+    {
+        var (host, volume) = await ActiveAsync();
+        await host.Activator.DeactivateAsync(volume);
+        // This is what a stopped node leaves of an exclusive volume.
+        host.Programs.Add("process 4711 (qemu)");
+        var other = await TestHost.JoinAsync(host.Lun.OpenAgain(), 3);
+        await other.Activator.ActivateAsync("disk", readOnly: !isUsedElsewhere);
+        await other.Activator.DeactivateAsync(volume);
+
+        var refusal = await Record.ExceptionAsync(() => host.Activator.ActivateAsync("disk", readOnly: false));
+
+        Assert.Equal(isUsedElsewhere, refusal is Refusal);
+        Assert.Equal(isUsedElsewhere, host.Activator.Find(volume) is null);
+    }
+
+    [Fact]
     public async Task What_no_program_has_open_is_deactivated_however_often_it_is_asked()
     {
         var (host, _) = await ActiveAsync();

@@ -92,7 +92,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     /// <summary>Who has every served volume open.</summary>
     public List<string> Programs { get; } = [];
 
-    public bool IsAwaited(string socketPath) => Programs.Count > 0;
+    public IReadOnlyList<string> FormerUsers(string socketPath) => [.. Programs];
 
     public IServedVolume Serve(string socketPath, INbdExport export) => new Served(socketPath, this);
 
@@ -121,6 +121,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
         public string SocketPath => path;
 
         public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([.. host.Programs]);
+
+        public void ForgetUsers() => host.Programs.Clear();
 
         public ValueTask DisposeAsync()
         {

@@ -11,7 +11,7 @@ namespace OvirtSpm.Storage.Block.Activation;
 sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimeProvider clock)
 {
     /// <summary>How long a deactivation waits for clients to close the volume, so that it can directly follow a guest's shutdown.</summary>
-    static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     readonly SemaphoreSlim changing = new(1);
 
@@ -59,7 +59,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 }
                 var isNew = activator.Find(chain[0].Uuid) is null;
                 var active = await activator.ActivateAsync(
-                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route);
+                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route, incoming);
                 if (isNew)
                 {
                     added.Insert(0, active.Volume);

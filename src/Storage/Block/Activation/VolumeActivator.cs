@@ -53,8 +53,9 @@ sealed class VolumeActivator
     public Task DeactivateAsync(Guid volume, int? slot = null, bool force = false) => deactivator.DeactivateAsync(volume, slot, force);
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
+    /// <param name="incoming">The volume is read-only until its guest has migrated to this host.</param>
     public async Task<ActiveVolume> ActivateAsync(
-        string reference, bool readOnly, bool exclusive = false, DataRoute route = DataRoute.Default)
+        string reference, bool readOnly, bool exclusive = false, DataRoute route = DataRoute.Default, bool incoming = false)
     {
         if (readOnly && exclusive)
         {
@@ -88,7 +89,7 @@ sealed class VolumeActivator
                     ? there
                     : throw Refusal.Conflict($"volume {volume.Name} is active here {mode}; deactivate it first.");
             }
-            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route);
+            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route, incoming);
         }
         finally
         {
@@ -111,7 +112,7 @@ sealed class VolumeActivator
     /// With the earlier metadata, the guest would read zeros instead of its data. The metadata is therefore read after the maps, when
     /// no other host can start writing to the volume.
     /// </remarks>
-    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, DataRoute route)
+    async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, DataRoute route, bool incoming)
     {
         if (!maps.TryHold(slot))
         {
@@ -149,11 +150,15 @@ sealed class VolumeActivator
             {
                 RelocationFollower.RefuseRelocating(view.Group, now.Uuid);
             }
+            if (!readOnly || incoming)
+            {
+                await RefuseOutdatedUsersAsync(now, slot);
+            }
             // Acquire the lease after writing the entry, because only the entry keeps the slot and its lease from being reused.
             lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
-                await WriteStamp.RenewAsync(domain, slot, membership, clock);
+                await WriteStamp.RenewAsync(domain, slot, membership, clock, now.Slot!.Generation);
                 await maps.SetAsync(slot, ActivationMode.ReadWrite, generation);
             }
             if (!membership.IsValid)
@@ -183,6 +188,17 @@ sealed class VolumeActivator
                 maps.Release(slot);
             }
             throw;
+        }
+    }
+
+    /// <summary>R10: a QEMU that has lost the volume reconnects to the new socket, and writes with the tables that it has cached.</summary>
+    async Task RefuseOutdatedUsersAsync(VolumeInfo volume, int slot)
+    {
+        if (Exporter.FormerUsers(volume.Uuid) is [_, ..] programs
+            && !await WriteStamp.IsLastWriterAsync(domain, slot, maps.HostId, volume.Slot!.Generation))
+        {
+            throw Refusal.Conflict($"volume {volume.Name} was taken from {string.Join(", ", programs)} on this host, which would "
+                + "reconnect and corrupt it. End that program without resuming its guest, and activate the volume again.");
         }
     }
 

@@ -67,7 +67,7 @@ sealed class VolumeDeactivator(
                 return await UnmapAsync(there, force);
             }
             // Close the socket first: held writes then get no reply, and a connected guest resends them instead of seeing an error.
-            await there.Served.DisposeAsync();
+            await CloseSocketAsync(there, force);
             if (await there.Export.DeactivateAsync(DrainTimeout) is DeactivateOutcome.StillWriting still)
             {
                 // R8, R11: the entry stays for as long as a write may land.
@@ -81,6 +81,22 @@ sealed class VolumeDeactivator(
         finally
         {
             active.Changing.Release();
+        }
+    }
+
+    async Task CloseSocketAsync(ActiveVolume there, bool force)
+    {
+        var isFirstAttempt = !there.Export.IsClosed;
+        var isTaken = isFirstAttempt && force && !there.ReadOnly && await there.Served.UsersAsync(ChainActivator.CloseTimeout) is not [];
+        if (isTaken)
+        {
+            // R10: the next activation may be for another guest, so this one must not return.
+            await WriteStamp.WriteAsync(domain.Leases, there.Slot, $"taken {maps.HostId} {membership.Generation} {clock.GetTimestamp()}");
+        }
+        await there.Served.DisposeAsync();
+        if (isFirstAttempt && !isTaken)
+        {
+            there.Served.ForgetUsers();
         }
     }
 

@@ -24,6 +24,9 @@ sealed class VolumeExporter(
 
     public string SocketOf(Guid volume) => Path.Combine(socketDirectory, $"{volume}.sock");
 
+    /// <inheritdoc cref="IVolumeServer.FormerUsers"/>
+    public IReadOnlyList<string> FormerUsers(Guid volume) => server.FormerUsers(SocketOf(volume));
+
     public void RefuseMappedExclusive(bool exclusive)
     {
         if (exclusive && Mapped is { MapsNew: true, IsOptional: false })
@@ -53,9 +56,9 @@ sealed class VolumeExporter(
         var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
         // A device has a fixed size, and a flat volume's maximum rises with each internal snapshot.
         onSocket |= volume.Slot?.IsFlat() == true;
-        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && server.IsAwaited(socket);
+        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && FormerUsers(volume.Uuid) is not [];
         if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv
-            && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && !server.IsAwaited(socket))))
+            && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && FormerUsers(volume.Uuid) is [])))
         {
             if (isCutShort && !again)
             {

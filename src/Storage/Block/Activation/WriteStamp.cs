@@ -5,14 +5,28 @@ namespace OvirtSpm.Storage.Block.Activation;
 /// <summary>G7: a value that changes whenever a host makes a volume writable.</summary>
 /// <remarks>
 /// The stamp is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
-/// nothing. The host's entry in the activation map covers the write. Readers only compare it.
+/// nothing. An activation appends the volume's generation; a change that is no activation begins with a word instead of the host id.
+/// The host's entry in the activation map covers the write.
 /// </remarks>
 static class WriteStamp
 {
     const int FromEndBytes = 4096, ComparedBytes = 64;
 
-    public static Task RenewAsync(PoolDomain domain, int slot, Membership writer, TimeProvider clock) =>
-        WriteAsync(domain.Leases, slot, $"{writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()}");
+    public static Task RenewAsync(PoolDomain domain, int slot, Membership writer, TimeProvider clock, long? volumeGeneration = null) =>
+        WriteAsync(domain.Leases, slot, $"{writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()} {volumeGeneration}".Trim());
+
+    /// <summary>Whether nothing has changed the volume since this host last made it writable.</summary>
+    public static async Task<bool> IsLastWriterAsync(PoolDomain domain, int slot, int hostId, long volumeGeneration)
+    {
+        var text = Encoding.ASCII.GetString(Convert.FromBase64String(await ReadAsync(domain, slot)));
+        return text.Split('\n')[0].Split(' ') switch
+        {
+            ["SPM_WRITER", var host, _, _] => host == $"{hostId}",
+            ["SPM_WRITER", var host, _, _, var generation] => host == $"{hostId}" && generation == $"{volumeGeneration}",
+            // Version 1.0.0 wrote no stamp.
+            var words => words[0] != "SPM_WRITER",
+        };
+    }
 
     public static async Task WriteAsync(ILeaseArea leases, int slot, string value)
     {

@@ -81,7 +81,7 @@ sealed class VolumeGroupWork(
     }
 
     public override Task RenewVersionAsync(VolumeInfo volume) => WriteStamp.WriteAsync(
-        new FencedArea(term.Domain.Leases, term.Fence), volume.Tags.Slot!.Value, $"{maps.HostId} {generation()} {term.Seqno}");
+        new FencedArea(term.Domain.Leases, term.Fence), volume.Tags.Slot!.Value, $"spm {maps.HostId} {generation()} {term.Seqno}");
 
     public static ImageLayer LayerOf(VolumeGroup group, VolumeInfo volume)
     {
