@@ -383,6 +383,9 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
     NbdError Failed(Exception problem)
     {
         logger.LogError(problem, "Volume {Volume}: {Message}", Name, problem.Message);
-        return Answer(NbdError.Io);
+        // The storage under the LUN is full, so the guest only waits for space. NBD uses the numbers of errno.
+        var error = problem.HResult == (int)NbdError.NoSpace ? NbdError.NoSpace : NbdError.Io;
+        metrics?.Failed(error.ToString());
+        return error;
     }
 }

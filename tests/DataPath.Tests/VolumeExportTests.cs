@@ -306,6 +306,15 @@ public sealed class VolumeExportTests : IDisposable
     }
 
     [Fact]
+    public async Task Full_storage_under_the_LUN_is_a_lack_of_space_although_the_volume_has_room()
+    {
+        var export = Volume();
+        (device.FailWrites, device.WriteError) = (true, 28);
+        Assert.Equal(NbdError.NoSpace, await export.WriteAsync(0, Filled(KiB, 1), false, default));
+        Assert.False(export.IsOutOfSpace);
+    }
+
+    [Fact]
     public async Task A_device_error_is_an_io_error_and_nothing_else()
     {
         var export = Volume();

@@ -14,6 +14,9 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
 
     public bool FailWrites { get; set; }
 
+    /// <summary>The errno of a failed write.</summary>
+    public int WriteError { get; set; } = 5;
+
     public bool FailFlushes { get; set; }
 
     public string Name => "memory";
@@ -70,7 +73,8 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
         Check(offsetBytes, data.Length);
         if (FailWrites)
         {
-            throw new IOException($"Write of {data.Length} bytes at {offsetBytes} of memory failed: Input/output error (errno 5).");
+            throw new IOException(
+                $"Write of {data.Length} bytes at {offsetBytes} of memory failed: Input/output error (errno {WriteError}).", WriteError);
         }
 
         if (gate is { } closed)
