@@ -30,10 +30,11 @@ static class DiskOperations
 
     static Content Empty(Operator user) => Content.Zeros(user.Random.Next(8, 17) * MiB);
 
-    static Disk Add(Operator user, string command, Content content)
+    /// <param name="isImport">A repeated import is refused if the killed command had completed it.</param>
+    static Disk Add(Operator user, string command, Content content, bool isImport = false)
     {
         var disk = new Disk($"d{user.Seed}", user.AnyDomain, content);
-        user.Finish($"{command} --uuid {Guid.NewGuid()} --alias {disk}");
+        user.Finish($"{command} --uuid {Guid.NewGuid()} --alias {disk}", () => isImport && user.IsReady(disk.Domain, disk.Name));
         user.Pool.Add(disk);
         return disk;
     }
@@ -51,7 +52,7 @@ static class DiskOperations
         File.WriteAllBytes(file, content.ToBytes());
         Tool.Run("qemu-img", "convert", "-f", "raw", "-O", format, file, $"{file}.{format}");
         var command = isTemplate ? $"template add --size {content.SizeBytes}" : $"volume import {user.Maybe("--as raw")}";
-        Add(user, $"{command} {Path.GetFullPath(file)}.{format} --format {format}", content).IsTemplate = isTemplate;
+        Add(user, $"{command} {Path.GetFullPath(file)}.{format} --format {format}", content, isImport: !isTemplate).IsTemplate = isTemplate;
         Array.ForEach([file, $"{file}.{format}"], File.Delete);
     }
 
