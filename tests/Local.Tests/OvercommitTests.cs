@@ -7,6 +7,23 @@ namespace OvirtSpm.Local.Tests;
 public sealed class OvercommitTests(BtrfsDisk disk)
 {
     [Fact]
+    public async Task An_import_is_rolled_back_when_it_reaches_the_reserve()
+    {
+        await using var pool = await disk.OwnAsync();
+        var sizeBytes = (await pool.Pool.AskAsync(new SpaceRequest(ReserveMib: 1))).SizeBytes;
+        var upload = new Upload(64 << 20, TimeSpan.FromHours(1), TimeProvider.System);
+        var importing = pool.Pool.UploadVolumeAsync(
+            new($"{Guid.NewGuid()}", null, 0, "raw", null), upload, new Progress<double>(), default);
+        await await Task.WhenAny(upload.Opened, importing);
+
+        // Other tests share the file system, so the reserve is moved instead of the free space.
+        await pool.Pool.AskAsync(new SpaceRequest(ReserveMib: sizeBytes >> 20));
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => importing.WaitAsync(Hang.Limit));
+        Assert.Contains("reserved for running guests", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_import_counts_against_the_overcommit_limit_until_it_is_cancelled()
     {
         await using var pool = await disk.OwnAsync();

@@ -7,8 +7,6 @@ namespace OvirtSpm.Storage.Files;
 sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership, TimeProvider clock)
     : ImageWork(term.Journal, term.Fence)
 {
-    static readonly TimeSpan SpacePoll = TimeSpan.FromMilliseconds(50);
-
     /// <summary>The unit to which sizes are rounded. Files themselves grow on demand.</summary>
     public const long StepBytes = 1 << 20;
 
@@ -206,35 +204,11 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(await term.Share.SpaceAsync(), Rules, promisedBytes: 0);
 
     public override Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop) =>
-        CopyWhileAsync(now => now.MaintenanceBytes >= 0, copy, stop);
+        new WatchedCopy(SpaceAsync, clock).RunAsync(now => now.MaintenanceBytes >= 0, copy, stop);
 
-    /// <summary>Cancels the filling of a new volume when it reaches the reserve. Its size is not known in advance.</summary>
+    /// <inheritdoc cref="WatchedCopy.FillAboveReserveAsync"/>
     public Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, CancellationToken stop) =>
-        Rules is { ReservePercent: 0, ReserveMib: 0 } ? fill(stop) : CopyWhileAsync(now => now.FreeBytes >= now.ReserveBytes, fill, stop);
-
-    async Task CopyWhileAsync(Func<PoolSpace, bool> hasRoom, Func<CancellationToken, Task> copy, CancellationToken stop)
-    {
-        using var cancel = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var copying = copy(cancel.Token);
-        try
-        {
-            while (await Task.WhenAny(copying, Task.Delay(SpacePoll, clock, CancellationToken.None)) != copying)
-            {
-                if (await SpaceAsync() is var now && !hasRoom(now))
-                {
-                    throw Refusal.NoSpace($"the copy was stopped: {MaintenanceSpace.Describe(now)}");
-                }
-            }
-        }
-        catch
-        {
-            cancel.Cancel();
-            // R13: the copy's writes must complete before the volumes are released.
-            await Task.WhenAny(copying);
-            throw;
-        }
-        await copying;
-    }
+        new WatchedCopy(SpaceAsync, clock).FillAboveReserveAsync(Rules, fill, stop);
 
     async Task<long> LengthAsync(VolumeInfo volume) =>
         (await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path))?.SizeBytes ?? 0;

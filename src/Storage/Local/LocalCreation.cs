@@ -70,7 +70,7 @@ sealed class LocalCreation(
             : !origin.IsThere ? await store.LinkAsync(origin, notes with { IsLinked = true }) : await store.SnapshotAsync(origin, notes);
         if (outside is not null)
         {
-            await contents.FillAsync(draft, notes, outside, progress, stop);
+            await space.FillAboveReserveAsync(token => contents.FillAsync(draft, notes, outside, progress, token), clock, stop);
         }
         stop.ThrowIfCancellationRequested();
         return await draft.PublishAsync();

@@ -31,7 +31,7 @@ sealed class LocalReplacement(ILocalStore store, LocalSpace space, LocalContents
 
         await using var former = disk.IsThere ? await store.SnapshotAsync(disk, retired) : null;
         await using var draft = await store.CreateAsync(notes, progress, stop);
-        await contents.FillAsync(draft, notes, content, progress, stop);
+        await space.FillAboveReserveAsync(token => contents.FillAsync(draft, notes, content, progress, token), clock, stop);
         stop.ThrowIfCancellationRequested();
         // A program can open the disk by its path without activating it.
         await ReplaceableAsync(uuid);

@@ -34,6 +34,10 @@ sealed class LocalSpace(ILocalStore store)
         }
     }
 
+    /// <inheritdoc cref="WatchedCopy.FillAboveReserveAsync"/>
+    public Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, TimeProvider clock, CancellationToken stop) =>
+        new WatchedCopy(async () => Of(await store.SpaceAsync(), []), clock).FillAboveReserveAsync(store.Settings.Space, fill, stop);
+
     void RefuseFull(PoolSpace space, long writtenBytes, long promisedBytes, string what)
     {
         if (Math.Max(writtenBytes, UnitBytes) > space.FreeBytes - space.ReserveBytes)

@@ -72,7 +72,7 @@ sealed class TemplateRegistry(ILocalStore store, ITemplateSources sources, Local
         await using var source = await sources.OpenAsync(template.Notes.From!, stop);
         using var promised = await space.PromiseAsync(0, 0, $"template {LocalDescription.Called(template.Notes)} was not fetched");
         await using var draft = await store.CreateAsync(template.Notes with { SizeBytes = source.SizeBytes }, new Progress<double>(), stop);
-        await source.FillAsync(draft.Path, progress, stop);
+        await space.FillAboveReserveAsync(token => source.FillAsync(draft.Path, progress, token), clock, stop);
         stop.ThrowIfCancellationRequested();
         return await draft.PublishAsync();
     }
