@@ -15,6 +15,9 @@ sealed class RemoteTransfer(
     readonly NodeClient asked = connect(url);
     readonly RequestIds ids = new(0, Guid.NewGuid());
 
+    /// <summary>The transfer of a failed attempt whose cancellation may have been lost. It would block the next attempt.</summary>
+    string? unended;
+
     /// <summary>Creates the file of an export.</summary>
     public Func<string, Stream> CreateFile { get; init; } = path => new FileStream(path, FileMode.CreateNew);
 
@@ -95,7 +98,7 @@ sealed class RemoteTransfer(
         {
             var upload = await there.BeginUploadAsync(new UploadRequest(download.SizeBytes, request with { Source = null }));
             await using var channel = new TransferChannel(target.asked, there, upload);
-            return await CancelOnErrorAsync(there, upload.Transfer, stop, async () =>
+            return await target.CancelOnErrorAsync(there, upload.Transfer, stop, async () =>
             {
                 // R24: a repeated request finds its upload complete.
                 var extents = upload.State == "done" ? [] : await here.ExtentsAsync(download.Transfer);
@@ -190,8 +193,9 @@ sealed class RemoteTransfer(
     }
 
     /// <summary>Runs a transfer and cancels its task on any failure, so that the SPM does not keep waiting for this client.</summary>
-    static async Task<T> CancelOnErrorAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
+    async Task<T> CancelOnErrorAsync<T>(NodeClient spm, string transfer, CancellationToken stop, Func<Task<T>> act)
     {
+        unended = null;
         try
         {
             return await act();
@@ -203,6 +207,7 @@ sealed class RemoteTransfer(
             var cancelled = stop.IsCancellationRequested || await FindAsync(spm, transfer) is { State: "cancelling" or "cancelled" };
             await spm.EndTaskAsync(transfer);
             var ended = await FindAsync(spm, transfer);
+            unended = ended is null ? transfer : null;
             if (cancelled && ended?.State == "cancelled")
             {
                 throw new WorkCancelledException("the transfer was cancelled and rolled back.");
@@ -229,11 +234,22 @@ sealed class RemoteTransfer(
         }
     }
 
+    async Task<NodeClient> LeaderAsync()
+    {
+        var spm = await ConnectToLeaderAsync();
+        if (unended is { } transfer)
+        {
+            await spm.EndTaskAsync(transfer);
+            unended = await FindAsync(spm, transfer) is null ? transfer : null;
+        }
+        return spm;
+    }
+
     /// <summary>
     /// Avoids redirects, which would send all data twice. If the original node is the SPM or forwards to it, its address is kept, because
     /// this user may have access through no other.
     /// </summary>
-    async Task<NodeClient> LeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
+    async Task<NodeClient> ConnectToLeaderAsync() => await asked.StatusAsync() is { LeaderUrl: { Length: > 0 } leader } status
         ? connect(asked.Relays(status) ? asked.Address : leader, spm: SpmSilence.Of(status, leader) with { Silent = null })
         : throw Refusal.Unavailable("there is currently no SPM, or its address is unknown. Try again in a few seconds.")
             .Because(FailoverReasons.NoSpm);
