@@ -23,6 +23,9 @@ public static class DelegationSteps
     /// <summary>Succeeds only if the transfer has been open all the time. For an upload, it also claims the right to write.</summary>
     public const string Confirm = "confirm";
 
+    /// <summary>Shows that the host of a download still runs. It does not count as activity of the client.</summary>
+    public const string KeepAlive = "keep-alive";
+
     public const string Grow = "grow";
 
     /// <summary>The host sends nothing more. An upload's image is complete and durable, and the map entry has been cleared.</summary>

@@ -46,7 +46,7 @@ sealed class DelegatedDownload(IRawDisk disk, DelegationStep ask) : IChannelDisk
     {
         while (!ending.IsCancellationRequested)
         {
-            await Task.WhenAny(ask(DelegationSteps.Confirm));
+            await Task.WhenAny(ask(DelegationSteps.KeepAlive));
             await Pause.ForAsync(KeepAliveInterval, clock, ending.Token);
         }
         // The client may need a while to write its file, before it finishes the download.

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Api.Tasks;
 using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Channels;
@@ -22,7 +21,7 @@ sealed class NodeChannels(
         }
         try
         {
-            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", NodeTransfers.IdleLimit, clock));
+            var channel = new Channel(await OpenDiskAsync(transfer), memory, new("a channel", TimeSpan.MaxValue, clock));
             var id = $"{Guid.NewGuid()}";
             open[id] = channel;
             channel.Running = RunAsync(id, channel);

@@ -38,7 +38,10 @@ static class Delegations
     /// <param name="cancel">Cancels the download's task.</param>
     public static async Task<DelegationReply> AnswerAsync(Download download, DelegationRequest request, Action cancel)
     {
-        await download.ConfirmAsync();
+        if (request.Step != DelegationSteps.KeepAlive)
+        {
+            await download.ConfirmAsync();
+        }
         var reply = new DelegationReply(download.Session, IsUpload: false, download.SizeBytes, []);
         if (request.Step == DelegationSteps.Describe)
         {

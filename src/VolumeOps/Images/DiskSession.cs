@@ -17,8 +17,8 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     int inFlight;
     long lastActivity = clock.GetTimestamp();
 
-    /// <summary>Replaces the idle limit while another host's node moves the data, because that sends keepalives.</summary>
-    TimeSpan? silenceLimit;
+    /// <summary>Set while another host's node moves the data. Its keepalives do not show that its client is active.</summary>
+    (TimeSpan Limit, long HeardAt)? silence;
 
     /// <summary>Completes when the session starts accepting requests.</summary>
     public Task Opened => opened.Task;
@@ -83,12 +83,13 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
         }
     }
 
-    /// <param name="limit">Null restores the idle limit.</param>
+    /// <summary>Ends the session unless this is called again in time.</summary>
+    /// <param name="limit">Null if no further call will come.</param>
     public void LimitSilence(TimeSpan? limit)
     {
         lock (gate)
         {
-            (silenceLimit, lastActivity) = (limit, clock.GetTimestamp());
+            silence = limit is { } time ? (time, clock.GetTimestamp()) : null;
         }
     }
 
@@ -137,16 +138,22 @@ sealed class DiskSession<T>(string what, TimeSpan idleLimit, TimeProvider clock)
     {
         lock (gate)
         {
-            if (inFlight > 0 || clock.GetElapsedTime(lastActivity) <= (silenceLimit ?? idleLimit))
+            if (inFlight > 0)
             {
                 return;
             }
-            var cause = silenceLimit is { } limit
-                ? $"the host that moves the data has been silent for {limit.TotalSeconds:0} s"
-                : $"no request arrived for {idleLimit.TotalMinutes:0.#} minutes";
-            throw Refusal.Conflict($"{cause}, so {what} was cancelled. Start it again.");
+            if (clock.GetElapsedTime(lastActivity) > idleLimit)
+            {
+                throw Cancelled($"no request arrived for {idleLimit.TotalMinutes:0.#} minutes");
+            }
+            if (silence is var (limit, heardAt) && clock.GetElapsedTime(heardAt) > limit)
+            {
+                throw Cancelled($"the host that moves the data has been silent for {limit.TotalSeconds:0} s");
+            }
         }
     }
+
+    Refusal Cancelled(string cause) => Refusal.Conflict($"{cause}, so {what} was cancelled. Start it again.");
 
     Task CloseAsync()
     {

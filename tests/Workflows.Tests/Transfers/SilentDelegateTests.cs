@@ -60,14 +60,25 @@ public sealed class SilentDelegateTests
         await downloading.WaitAsync(Hang.Limit);
     }
 
+    [Fact]
+    public async Task Keepalives_do_not_keep_the_download_of_an_idle_client_open()
+    {
+        await using var disk = DelegatedDownload.Start(new MemoryDisk(Size), AskAsync, clock);
+
+        await PassAsync(NodeTransfers.IdleLimit + TimeSpan.FromSeconds(5), timers: 2);
+
+        var ended = await Assert.ThrowsAsync<Refusal>(() => downloading.WaitAsync(Hang.Limit));
+        Assert.Contains("no request arrived", ended.Message, StringComparison.Ordinal);
+    }
+
     Task AskAsync(string step, long bytes) => Delegations.AnswerAsync(download, new DelegationRequest(step, ""), () => { });
 
-    /// <summary>Lets each loop run before the next second passes.</summary>
+    /// <summary>Lets each loop run before the next five seconds pass.</summary>
     async Task PassAsync(TimeSpan time, int timers)
     {
-        for (var second = 0; second < time.TotalSeconds; second++)
+        for (var second = 0; second < time.TotalSeconds; second += 5)
         {
-            clock.Pass(TimeSpan.FromSeconds(1));
+            clock.Pass(TimeSpan.FromSeconds(5));
             await AsyncWait.UntilAsync(() => clock.Timers == timers || downloading.IsCompleted);
         }
     }
