@@ -36,7 +36,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     public static async Task<RemoteMoveSource> OpenAsync(string url, RequestIds ids, TimeProvider clock, Func<string, NodeClient>? connect = null, string? token = null)
     {
         var source = new RemoteMoveSource(url, ids, clock, connect ?? (address => TokenClient.Of(
-            address, token, AnswerLimit, spm: null, isForeign: true, "the value given as the other pool's token")));
+            address, token, AnswerLimit, spm: null, isForeign: true, "the value given as the other pool's token", isForOther: true)));
         try
         {
             var status = await source.At(url).StatusAsync();
@@ -229,7 +229,7 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     /// <remarks>
     /// Rejects Unix socket addresses, including those that the other pool reports: it must not direct requests to this host's sockets.
     /// </remarks>
-    NodeClient At(string url) => url.StartsWith(LocalSocket.Scheme, StringComparison.OrdinalIgnoreCase)
+    NodeClient At(string url) => url.TrimStart().StartsWith(LocalSocket.Scheme, StringComparison.OrdinalIgnoreCase)
         ? throw Refusal.Invalid($"'{url}' is not an address at which this pool's SPM can contact another pool: "
             + "http://HOST:PORT is expected.") : clients.GetOrAdd(url, connect);
 

@@ -13,8 +13,12 @@ static class TokenClient
 
     /// <param name="isForeign">The node belongs to another pool, so its redirects are not followed.</param>
     /// <param name="source">The origin of the token, for error messages.</param>
+    /// <param name="isForOther">
+    /// This process acts for another user. If that user's token does not fit, a node on this machine must not see this process's user.
+    /// </param>
     /// <exception cref="Refusal">A token is malformed.</exception>
-    public static NodeClient Of(string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isForeign, string source)
+    public static NodeClient Of(
+        string url, string? given, TimeSpan? timeout, SpmSilence? spm, bool isForeign, string source, bool isForOther = false)
     {
         var tokens = (given ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Select(text => AccessToken.Parse(text) ?? throw Refusal.Invalid(
             text.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal)
@@ -28,7 +32,7 @@ static class TokenClient
         // port.
         var port = address.Scheme == Uri.UriSchemeHttp && address.IsDefaultPort ? NodeAddress.DefaultPort : address.Port;
         var there = new UriBuilder(address) { Scheme = Uri.UriSchemeHttps, Port = port };
-        var connection = new TokenConnection(tokens, NodeAddress.IsForOwnHostOnly(url))
+        var connection = new TokenConnection(tokens, !isForOther && NodeAddress.IsForOwnHostOnly(url))
         {
             // The token for a move is the source domain's own, which only its node knows.
             ServerName = DomainPath.ServerNameFor(isForeign ? address : null, TlsListener.PoolName),

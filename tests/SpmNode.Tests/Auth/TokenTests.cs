@@ -72,6 +72,19 @@ public sealed class TokenTests
             Assert.Throws<Refusal>(() => TokenClient.Of(people.Url, "secret", null, null, isForeign: false, "x")).Code);
     }
 
+    [Fact]
+    public async Task An_SPM_never_contacts_the_source_of_a_move_as_itself_in_place_of_a_wrong_token()
+    {
+        await using var people = await TestPeople.StartAsync();
+        await using var strangers = await TestPeople.StartAsync();
+        var (token, ids) = (await people.GiveAsync("Ann", "operator"), new RequestIds(1, Guid.NewGuid()));
+        Task<Refusal> RefusalAsync(string url) =>
+            Assert.ThrowsAsync<Refusal>(() => RemoteMoveSource.OpenAsync(url, ids, TimeProvider.System, token: token));
+
+        Assert.Contains("nothing was sent", (await RefusalAsync(strangers.Url)).Message, StringComparison.Ordinal);
+        Assert.Contains("http://HOST:PORT is expected", (await RefusalAsync(" unix:///absent.sock")).Message, StringComparison.Ordinal);
+    }
+
     /// On a busy machine the handshake took longer than a machine has to answer, and the command asked whether that machine was up.
     [Fact]
     public async Task A_command_with_a_token_waits_for_a_slow_handshake()
