@@ -72,8 +72,13 @@ static class DefinitionOperations
     static string Register(Operator user, Disk disk, int cpus)
     {
         var name = $"g{user.Seed}";
-        File.WriteAllText($"{name}.xml", $"<domain><name>{name}</name><uuid>{new Guid(user.Seed, 1, 1, new byte[8])}</uuid>"
-            + $"<vcpu>{cpus}</vcpu><devices><disk><source image='{disk.Top!.Image}'/><target dev='vda'/></disk></devices></domain>");
+        File.WriteAllText($"{name}.xml", $"""
+            <domain type='qemu'>
+              <name>{name}</name><uuid>{new Guid(user.Seed, 1, 1, new byte[8])}</uuid>
+              <memory unit='MiB'>16</memory><vcpu>{cpus}</vcpu><os><type arch='x86_64' machine='pc'>hvm</type></os>
+              <devices><disk><source image='{disk.Top!.Image}'/><target dev='vda'/></disk></devices>
+            </domain>
+            """);
         user.Finish($"guest register {name} --file {name}.xml");
         return name;
     }
