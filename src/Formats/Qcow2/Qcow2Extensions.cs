@@ -21,6 +21,9 @@ public sealed record Qcow2Extensions(
     /// <summary>The image holds only what changed since an earlier export or backup, although it names no backing file.</summary>
     public bool IsIncrement { get; init; }
 
+    /// <summary>Whether the clusters that the image lacks are in another file, instead of being zero.</summary>
+    public bool NeedsBase => IsIncrement || BackingFile is not null;
+
     private const int LongestFormat = 15, LongestName = 1023, LargestBitmapCount = 65535;
     private const long LargestDirectoryBytes = 64 << 20;
 

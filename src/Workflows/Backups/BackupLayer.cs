@@ -12,11 +12,16 @@ sealed class BackupLayer(string name, IImageFile file) : MappedLayer(file)
     /// <summary>In the map, the offset of a compressed extent is the index of its first entry here.</summary>
     readonly List<(long Offset, int Length)> frames = [];
 
-    public async Task LoadAsync()
+    /// <param name="isLowest">Whether the file must be a full backup.</param>
+    public async Task LoadAsync(bool isLowest)
     {
         try
         {
             var (image, next) = (await Qcow2Image.OpenAsync(File), 0L);
+            if (isLowest && image.Extensions.NeedsBase)
+            {
+                throw Refusal.Damaged($"{name} holds only part of a disk, but its manifest names no base. Replace both from a copy.");
+            }
             SizeBytes = image.Header.VirtualSizeBytes;
             await foreach (var extent in Qcow2Map.ReadAsync(image, (offset, length) => frames.Add((offset, (int)length))))
             {

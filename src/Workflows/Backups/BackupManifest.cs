@@ -78,16 +78,21 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     }
 
     /// <summary>
-    /// Whether the file matches the checksum. A backing file name that a user has added to an increment, to inspect it, is ignored.
+    /// Whether the file matches the checksum, and a full backup is a whole disk. A backing file name that a user has added to an
+    /// increment, to inspect it, is ignored.
     /// </summary>
     public async Task<bool> DescribesAsync(IImageArea file, CancellationToken stop)
     {
-        Qcow2Extensions? rewritten;
+        Qcow2Extensions extensions;
         try
         {
-            rewritten = Base is null ? null : (await Qcow2Image.OpenAsync(file)).Extensions;
+            extensions = (await Qcow2Image.OpenAsync(file)).Extensions;
         }
         catch (Qcow2Refused)
+        {
+            return false;
+        }
+        if (Base is null && extensions.NeedsBase)
         {
             return false;
         }
@@ -98,9 +103,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             stop.ThrowIfCancellationRequested();
             var piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, file.SizeBytes - at));
             await file.ReadAsync(at, piece);
-            if (at == 0 && rewritten is not null)
+            if (at == 0 && Base is not null)
             {
-                Qcow2Writer.RestoreHeader(buffer.AsSpan(0, Qcow2Writer.ClusterBytes), rewritten.IsIncrement);
+                Qcow2Writer.RestoreHeader(buffer.AsSpan(0, Qcow2Writer.ClusterBytes), extensions.IsIncrement);
             }
             hash.AppendData(piece.Span);
         }
@@ -123,6 +128,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
                 && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
                 && Guid.TryParse(read.Image, out _) && Guid.TryParse(read.Disk ?? read.Image, out _)
+                && (read.Base is not null || read.Since is null)
                 ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)

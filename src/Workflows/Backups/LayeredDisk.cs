@@ -29,7 +29,7 @@ sealed class LayeredDisk : LayeredImage
     {
         var layer = new BackupLayer(name, file);
         Layers.Insert(0, layer);
-        return layer.LoadAsync();
+        return layer.LoadAsync(isLowest: Layers.Count == 1);
     }
 
     /// <summary>Hashes the top file while it is read. Its verification throws the given error if the checksum differs.</summary>

@@ -22,6 +22,15 @@ public sealed class BackupEntryTests : IDisposable
     }
 
     [Fact]
+    public void An_increment_whose_manifest_has_lost_its_base_is_unreadable()
+    {
+        Write($"{Backups}/tuesday", since: "monday");
+
+        Assert.Empty(Catalog().All);
+        Assert.Single(Catalog().Unreadable);
+    }
+
+    [Fact]
     public void A_link_to_a_checkpoint_of_the_same_directory_is_ignored()
     {
         Write($"{Backups}/monday");
@@ -72,11 +81,11 @@ public sealed class BackupEntryTests : IDisposable
         Assert.Equal(RefusalCode.Conflict, Assert.Throws<Refusal>(() => BackupDirectory.Lock(Backups, Image)).Code);
     }
 
-    static void Write(string folder)
+    static void Write(string folder, string? since = null)
     {
         var checkpoint = Directory.CreateDirectory(folder).Name;
         File.WriteAllText($"{folder}/{Name}.qcow2", "data");
-        new BackupManifest(BackupManifest.Current, checkpoint, checkpoint, null, null, Image, "db", 4, default, "")
+        new BackupManifest(BackupManifest.Current, checkpoint, checkpoint, null, since, Image, "db", 4, default, "")
             .Write($"{folder}/{Name}.json");
     }
 

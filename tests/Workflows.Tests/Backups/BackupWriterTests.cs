@@ -56,6 +56,25 @@ public sealed class BackupWriterTests : IDisposable
         Assert.True(await manifest.DescribesAsync(rebased, default));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Part_of_a_disk_is_no_full_backup_whatever_its_manifest_says(bool isIncrement)
+    {
+        var file = scratch.Beside("a");
+        await new BackupWriter(false).WriteAsync(Source() with { IsIncrement = isIncrement }, file, new Progress<double>(), default);
+        if (!isIncrement)
+        {
+            Tool.Run("qemu-img", "rebase", "-u", "-b", "other", "-F", "raw", file);
+        }
+        var manifest = new BackupManifest(1, "a", "a", null, null, "", null, Size, default, await BackupManifest.HashAsync(file, default));
+        using var content = ImageFile.Open(file);
+
+        Assert.False(await manifest.DescribesAsync(content, default));
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => LayeredDisk.OpenAsync([file], ImageFile.Open));
+        Assert.Contains("only part of a disk", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_file_of_nearly_the_expected_length_is_hashed_in_one_pass()
     {
