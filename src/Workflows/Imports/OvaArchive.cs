@@ -13,6 +13,12 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
     readonly Dictionary<string, Stream> members = [];
     readonly List<Stream> opened = [];
 
+    /// <summary>The descriptor's folder in the archive, with a slash at each end.</summary>
+    string memberFolder = "/";
+
+    /// <summary>Whether another disk has the chosen one's file name, so that only the exact path identifies its file.</summary>
+    bool hasNamesake;
+
     bool IsUnpacked => name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase);
 
     public required Action<string> Warn { get; init; }
@@ -31,10 +37,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             {
                 ReadMembers(file);
             }
-            var descriptor = IsUnpacked ? file : OfType(".ovf") ?? throw Refusal.Damaged(
-                $"{name} cannot be read as an OVA: it has no .ovf descriptor. If it holds a disk image, specify that image's format.");
-            var disk = Choose(OvfDisk.AllOf(descriptor));
-            var manifest = IsUnpacked ? Find(Path.ChangeExtension(Path.GetFileName(path), ".mf")) : OfType(".mf");
+            var disks = OvfDisk.AllOf(IsUnpacked ? file : Descriptor());
+            var disk = Choose(disks);
+            hasNamesake = disks.Exists(other => other.File == disk.File && other.Href != disk.Href);
+            var manifest = IsUnpacked ? Find(Path.ChangeExtension(Path.GetFileName(path), ".mf")) : OfType(".mf").FirstOrDefault().Value;
             using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
             await CopyAsync(disk, manifest, extracted);
             return disk.Format;
@@ -68,7 +74,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 }
                 if (Path.GetFileName(entry.Name) is not ['.', '_', ..] && entry.DataStream is { } data)
                 {
-                    members[$"/{entry.Name}"] = data;
+                    members[KeyOf(entry.Name)] = data;
                 }
             }
         }
@@ -96,8 +102,13 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             Warn($"the manifest of {name} has no SHA checksum for '{disk.File}', so the disk is not verified.");
         }
         var (content, length) = (new Joined(parts.Select(part => part.Content)), parts.Sum(part => part.Content.Length));
-        await new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop)
-            .WriteAsync(target, disk.IsCompressed);
+        // The other formats reveal a truncation themselves, and oVirt states their virtual size.
+        if (disk is { Format: DiskFormat.Raw, IsCompressed: false } && length < disk.FileBytes)
+        {
+            throw new InvalidDataException($"its disk '{disk.File}' has {length} of {disk.FileBytes} bytes");
+        }
+        var unpacking = new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop);
+        await (disk.IsCompressed ? unpacking.DecompressAsync(target) : unpacking.WriteAsync(target, mayBeCompressed: false));
     }
 
     async Task<Checksum?> ChecksumAsync(Stream? manifest, string href)
@@ -122,14 +133,39 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             : isShort ? throw new InvalidDataException($"a chunk of its disk '{disk.File}' is missing") : chunks;
     }
 
-    Stream? OfType(string extension) =>
-        members.FirstOrDefault(one => one.Key.EndsWith(extension, StringComparison.OrdinalIgnoreCase)).Value;
+    List<KeyValuePair<string, Stream>> OfType(string extension) =>
+        [.. members.Where(one => one.Key.EndsWith(extension, StringComparison.OrdinalIgnoreCase))];
 
-    Stream? Find(string href) => new[] { href, Uri.UnescapeDataString(href) }.SelectMany(one => new[] { one, Path.GetFileName(one) })
-        .Select(one => IsUnpacked ? OpenBeside(one)
-            : members.Where(member => member.Key.EndsWith($"/{one}", StringComparison.Ordinal)).OrderBy(member => member.Key.Length)
-                .FirstOrDefault().Value)
-        .FirstOrDefault(found => found is not null);
+    Stream Descriptor()
+    {
+        var (key, content) = OfType(".ovf") switch
+        {
+            [var only] => only,
+            [] => throw Refusal.Damaged(
+                $"{name} cannot be read as an OVA: it has no .ovf descriptor. If it holds a disk image, specify that image's format."),
+            _ => throw Refusal.Invalid(
+                $"{name} has several descriptors. Unpack it with 'tar -xf', and import one .ovf file with --format ova."),
+        };
+        memberFolder = key[..(key.LastIndexOf('/') + 1)];
+        return content;
+    }
+
+    Stream? Find(string href)
+    {
+        string[] paths = [href, Uri.UnescapeDataString(href)];
+        return paths.Concat(hasNamesake ? [] : paths.Select(one => Path.GetFileName(one)))
+            .Select(one => IsUnpacked ? OpenBeside(one) : Member(one)).FirstOrDefault(found => found is not null);
+    }
+
+    /// <summary>Looks next to the descriptor. Elsewhere, as in oVirt's images/, it accepts only an unambiguous member.</summary>
+    Stream? Member(string href)
+    {
+        var isAmbiguous = hasNamesake && !href.Contains('/', StringComparison.Ordinal);
+        var elsewhere = members.Where(member => !isAmbiguous && member.Key.EndsWith($"/{href}", StringComparison.Ordinal)).ToList();
+        return members.GetValueOrDefault(KeyOf(memberFolder + href)) ?? (elsewhere is [var only] ? only.Value : null);
+    }
+
+    static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
 
     /// <summary>A descriptor must not be able to import an arbitrary file of this host, so neither links nor '..' are followed.</summary>
     Stream? OpenBeside(string href)

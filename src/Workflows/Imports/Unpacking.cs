@@ -23,6 +23,10 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
     /// <param name="mayBeCompressed">False to disable detection, as for a raw disk, whose first bytes are controlled by its guest.</param>
     public Task WriteAsync(SparseFile target, bool mayBeCompressed) => WriteAsync(target, () => mayBeCompressed ? Packing.Of(piece) : null);
 
+    /// <summary>Writes a stream that is declared as compressed.</summary>
+    public Task DecompressAsync(SparseFile target) => WriteAsync(target, () => Packing.Of(piece)
+        ?? throw Refusal.Damaged($"{name} is declared as compressed, but it is damaged or not compressed. Nothing was imported."));
+
     /// <summary>Writes the output of a program that reads the stream.</summary>
     public Task WriteAsync(SparseFile target, Packing filter) => WriteAsync(target, () => filter);
 

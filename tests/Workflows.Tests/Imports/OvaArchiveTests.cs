@@ -1,0 +1,54 @@
+using System.Formats.Tar;
+using System.Text;
+using OvirtSpm.Workflows.Imports;
+
+namespace OvirtSpm.Workflows.Tests.Imports;
+
+/// <summary>Packages without a manifest, whose descriptor is all that can reveal a wrong disk.</summary>
+public sealed class OvaArchiveTests : IDisposable
+{
+    const string Namesakes = "href='sys/d.img'|href='data/d.img'";
+
+    readonly string root = Directory.CreateTempSubdirectory("spm-ova-").FullName;
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Theory]
+    [InlineData("href='d.img' size='6'", "vm.ovf d.img", "has 5 of 6 bytes")]
+    [InlineData("href='d.img' compression='gzip'", "vm.ovf d.img", "declared as compressed")]
+    [InlineData(Namesakes, "vm.ovf data/d.img", "is missing")]
+    [InlineData("href='d.img'|href='data/d.img'", "vm.ovf data/d.img", "is missing")]
+    [InlineData("href='d.img'", "vm.ovf a/d.img b/d.img", "is missing")]
+    [InlineData("href='d.img'", "old/vm.ovf old/d.img new/vm.ovf new/d.img", "several descriptors")]
+    public async Task A_package_that_contradicts_its_descriptor_is_refused(string files, string members, string words)
+    {
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => ExtractFirstDiskAsync(files, members));
+        Assert.Contains(words, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("href='d.img' size='5'", "./vm.ovf d.img", "d.img")]
+    [InlineData(Namesakes, "vm.ovf data/d.img sys/d.img", "sys/d.img")]
+    [InlineData("href='d.img'", "export/vm.ovf d.img export/d.img", "export/d.img")]
+    [InlineData("href='disks/d.img'", "vm.ovf d.img", "d.img")]
+    [InlineData("href='i/d.img'", "master/vms/v/vm.ovf images/i/d.img", "images/i/d.img")]
+    public async Task The_disk_is_the_member_that_the_descriptor_means(string files, string members, string expected) =>
+        Assert.Equal(expected, await ExtractFirstDiskAsync(files, members));
+
+    /// <summary>Each disk's content is the name of its member.</summary>
+    async Task<string> ExtractFirstDiskAsync(string files, string members)
+    {
+        var disks = files.Split('|').Select((attributes, id) => $"<File id='{id}' {attributes}/><Disk fileRef='{id}'/>");
+        var (descriptor, archive, target) = ($"<Envelope>{string.Concat(disks)}</Envelope>", $"{root}/vm.ova", $"{root}/disk");
+        await using (var tar = new TarWriter(File.Create(archive)))
+        {
+            foreach (var name in members.Split(' '))
+            {
+                var content = new MemoryStream(Encoding.UTF8.GetBytes(Path.GetExtension(name) == ".ovf" ? descriptor : name));
+                await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = content });
+            }
+        }
+        await new OvaArchive(archive, archive, "1", new Progress<double>(), default) { Warn = Assert.Fail }.ExtractAsync(target, 1 << 20);
+        return await File.ReadAllTextAsync(target);
+    }
+}
