@@ -13,24 +13,28 @@ sealed class HeldDisk : IAsyncDisposable
     readonly CancellationTokenSource closing = new();
     readonly Task keepingOpen;
 
-    HeldDisk(RemoteDisk content, string? version, TimeProvider clock)
+    HeldDisk(RemoteDisk content, TransferReply download, TimeProvider clock)
     {
-        (Content, Version) = (content, version);
+        (Content, Transfer, Version) = (content, download.Transfer, download.Version);
         keepingOpen = KeepOpenAsync(clock);
     }
 
     public RemoteDisk Content { get; }
 
+    public string Transfer { get; }
+
     /// <inheritdoc cref="BackupManifest.ContentVersion"/>
     public string? Version { get; }
 
-    public static async Task<HeldDisk> OpenAsync(WorkflowContext context, BackupDisk disk)
+    /// <param name="former">The download of an earlier attempt. If its cancellation was lost, it would block this one.</param>
+    public static async Task<HeldDisk> OpenAsync(WorkflowContext context, BackupDisk disk, string? former = null)
     {
         await using var node = context.Connect(disk.Url);
+        await (former is null ? Task.CompletedTask : node.EndTaskAsync(former));
         var download = await node.BeginDownloadAsync(disk.Top.Volume, new RequestIds(0, Guid.NewGuid()).Next());
         var content = new RemoteDisk(context.Connect(disk.Url), download, $"disk '{disk.Name}'");
         await content.ShareAsync(SharedMemory.TryCreate());
-        return new HeldDisk(content, download.Version, context.Clock);
+        return new HeldDisk(content, download, context.Clock);
     }
 
     /// <exception cref="Refusal">The download was closed, for example by a failover, so a guest may have written to the disk.</exception>

@@ -6,6 +6,9 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
 {
     readonly List<(BackupDisk Disk, Refusal Cause)> failures = [];
 
+    /// <summary>The last download of each volume.</summary>
+    readonly Dictionary<string, string> downloads = [];
+
     /// <summary>If false, the other disks are saved when one fails.</summary>
     public bool IsIndivisible { get; init; }
 
@@ -41,7 +44,7 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         {
             foreach (var disk in disks)
             {
-                await GuardAsync(disk, async () => waiting.Enqueue((disk, await HeldDisk.OpenAsync(context, disk))));
+                await GuardAsync(disk, async () => waiting.Enqueue((disk, await HoldAsync(disk))));
             }
             var taken = context.Clock.GetUtcNow();
             if (WhenHeld is not null)
@@ -62,6 +65,13 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
             }
         }
         return failures is [var first, ..] ? throw first.Cause : true;
+    }
+
+    async Task<HeldDisk> HoldAsync(BackupDisk disk)
+    {
+        var held = await HeldDisk.OpenAsync(context, disk, downloads.GetValueOrDefault(disk.Top.Volume));
+        downloads[disk.Top.Volume] = held.Transfer;
+        return held;
     }
 
     async Task GuardAsync(BackupDisk disk, Func<Task> act)

@@ -10,8 +10,8 @@ public sealed class BackupMutantTests
     static readonly Mutant[] mutants =
     [
         new("disks-held-in-turn", "H13: a stopped guest's disks are held one after another", Project, "Backups/StoppedCopy.cs",
-            "waiting.Enqueue((disk, await HeldDisk.OpenAsync(context, disk)))",
-            "{ await using var one = await HeldDisk.OpenAsync(context, disk); await CopyAsync(disk, one, default, progress); }"),
+            "waiting.Enqueue((disk, await HoldAsync(disk)))",
+            "{ await using var one = await HoldAsync(disk); await CopyAsync(disk, one, default, progress); }"),
         new("manual-archive-broken", "H14: pruning deletes a chain that a manual archive needs", Project, "Backups/RetentionPlan.cs",
             "Spare(archives.Except(automatic).SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.ManualArchive);", ""),
     ];

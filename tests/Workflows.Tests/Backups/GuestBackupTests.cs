@@ -90,6 +90,31 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_repeated_attempt_ends_the_download_whose_cancellation_was_lost()
+    {
+        await world.AddGuestAsync("vm", 0);
+        var domain = await world.Nodes[0].AskAsync(new GetDomainRequest());
+        world.Nodes[0].Intercept = asked => asked is GetDomainRequest
+            ? domain with { Space = domain.Space with { Takeover = "quick" }, FailoverBoundSeconds = 600 } : null;
+        var (command, lost) = (new TestCommand(world.Nodes), 0);
+        // The network loses the first request of the download, and then its cancellation.
+        command.BeforeRequest = () =>
+        {
+            if (lost == 1 || lost == 0 && command.Sent.Last().EndsWith("/extents", StringComparison.Ordinal))
+            {
+                lost++;
+                throw Refusal.Unavailable("lost").Because(FailoverReasons.SpmLost);
+            }
+            return Task.CompletedTask;
+        };
+
+        await world.BackUpAsync(world.Nightly("mon"), command.Context);
+
+        Assert.Equal(2, lost);
+        await world.VerifyAsync();
+    }
+
+    [Fact]
     public async Task H13_a_disk_that_waits_for_its_turn_is_read_before_its_download_would_time_out()
     {
         await world.AddGuestAsync("vm", 0);
