@@ -89,7 +89,7 @@ sealed class TokenConnection : DelegatingHandler
         authority = named;
         return unproven.TrueForAll(IsSigned) ? fitting
             : throw new Refusal(RefusalCode.Denied, $"the server at {node} did not authenticate as a host of the pool, "
-                + "so no token was sent. Is something intercepting the connection?");
+                + "so no token was sent. A node that is joining needs a few seconds; otherwise, something intercepts the connection.");
     }
 
     static async Task<X509Certificate2?> ReadAsync(HttpResponseMessage response)
