@@ -64,10 +64,11 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             : throw Refusal.Conflict($"volume {wanted.Uuid} already exists in this domain; it was not changed.");
     }
 
-    /// <summary>A moved volume keeps its metadata, but is marked ILLEGAL, oVirt's state for a volume that must not be used.</summary>
+    /// <summary>A moved volume keeps its metadata, but is sparse, and ILLEGAL, oVirt's state for a volume that must not be used.</summary>
     VolumeSlot SlotOf(VolumeSpec wanted, ImageOrigin origin, bool preallocate) =>
         origin is ImageOrigin.Arrival { Volume.Slot: var there, From: var from }
-        ? (there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal }).WithMovedFrom(from)
+        ? (there with { Domain = term.Domain.Uuid, Legality = VolumeLegality.Illegal, Allocation = VolumeAllocation.Sparse })
+            .WithMovedFrom(from)
         : wanted.Slot(term.Domain.Uuid, clock.GetUtcNow()) with
         {
             Allocation = preallocate ? VolumeAllocation.Preallocated : VolumeAllocation.Sparse,

@@ -21,6 +21,8 @@ sealed class FileMoveSource(FileTerm term, FileWork work, FileRemoval removal, R
         };
     }));
 
+    protected override Task RequireRemovableAsync(IReadOnlyList<VolumeInfo> chain) => removal.RequireOwnFolderAsync(chain);
+
     protected override async Task<PendingRemoval> BeginRemovalAsync(IReadOnlyList<VolumeInfo> chain)
     {
         var operation = await term.BeginAsync(OperationKind.Remove, Request, chain[0].Uuid);

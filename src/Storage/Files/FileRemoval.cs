@@ -105,26 +105,50 @@ sealed class FileRemoval(FileTerm term, FileWork work)
     /// <summary>Removes all volumes of a disk with one rename, so that no part of a moved chain can stay behind.</summary>
     public async Task TakeAwayTogetherAsync(IReadOnlyList<VolumeInfo> chain, string draft)
     {
-        var files = chain.Select(volume => term.Volumes.File(volume.Uuid) ?? throw Refusal.NotFound($"volume {volume.Name} was deleted meanwhile.")).ToList();
+        var files = FilesOf(chain);
         if (files is [var only])
         {
             await TakeAwayAsync(only, draft);
             return;
         }
-        var (folder, what) = (files[0].Folders[0], $"volume {chain[0].Name} was not moved");
+        var folder = files[0].Folders[0];
         using var alone = await term.LockFoldersAsync();
-        // The links to a template go with the folder, unless they are its only files.
-        var linked = term.Volumes.In(folder).Where(other => other.Uuid == chain[^1].Parent && other.Folders[0] != folder);
-        var known = files.Concat(linked).SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
-        var others = (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? []).Where(entry => !known.Contains(entry.Name)).ToList();
-        if (others.Count > 0 || files.Exists(file => file.Folders is not [var own] || own != folder))
-        {
-            throw Refusal.Conflict($"{what}: {DomainFiles.Images}/{folder} contains more than this "
-                + $"disk{(others.Count > 0 ? $": {others[0].Name}" : "")}. Move that elsewhere first; 'spm domain gc' lists unused files.");
-        }
-        await term.MoveAsync($"{DomainFiles.Images}/{folder}", draft, what);
+        await RequireOwnFolderAsync(chain);
+        await term.MoveAsync($"{DomainFiles.Images}/{folder}", draft, $"volume {chain[0].Name} was not moved");
         files.ForEach(file => term.Volumes.Remove(file.Uuid, folder, isFolderGone: true));
     }
+
+    /// <summary>A chain of several volumes is removed by renaming its folder, which must therefore contain nothing else.</summary>
+    public async Task RequireOwnFolderAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        if (FilesOf(chain) is not [var top, _, ..] files)
+        {
+            return;
+        }
+        var folder = top.Folders[0];
+        var what = $"volume {chain[0].Name} was not moved: {DomainFiles.Images}/{folder}";
+        // The links to a template go with the folder, unless they are its only files.
+        var others = term.Volumes.In(folder).Where(other => !chain.Any(volume => volume.Uuid == other.Uuid))
+            .ToLookup(other => other.Uuid == chain[^1].Parent && other.Folders[0] != folder);
+        if (others[false].FirstOrDefault(other => work.ChildrenOf(other.Info) is []) is { Info: var neighbour })
+        {
+            throw Refusal.Conflict($"{what} also contains the disk '{neighbour.Alias ?? neighbour.Name}'. Delete that one with "
+                + $"'spm disk delete {Shell.Word(neighbour.Name)}', or use 'spm disk clone' instead.");
+        }
+        var known = files.Concat(others[true]).SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
+        var stray = (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? []).FirstOrDefault(one => !known.Contains(one.Name));
+        if (others[false].Any() || files.Exists(file => file.Folders is not [var own] || own != folder))
+        {
+            throw Refusal.Conflict($"{what} shares volumes with another folder. Use 'spm disk clone' instead.");
+        }
+        if (stray is not null)
+        {
+            throw Refusal.Conflict($"{what} contains {stray.Name}, which belongs to no volume. Move that elsewhere first.");
+        }
+    }
+
+    List<FileVolume> FilesOf(IReadOnlyList<VolumeInfo> chain) =>
+        [.. chain.Select(one => term.Volumes.File(one.Uuid) ?? throw Refusal.NotFound($"volume {one.Name} was deleted meanwhile."))];
 
     async Task TakeFromAsync(string folder, FileVolume file, string draft, string what)
     {

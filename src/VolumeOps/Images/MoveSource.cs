@@ -106,6 +106,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                     throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed in the meantime; check it and try again.");
                 }
                 await work.RefuseCoveredAsync(now[0]);
+                await RequireRemovableAsync(now);
                 now = [.. now.SkipLast(1), await new ImageDrift(work).FollowAsync(now[^1])];
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 removal = await BeginRemovalAsync(now);
@@ -149,6 +150,9 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
             throw Refusal.NotLeader("this host stopped being SPM of the source domain. The volume stays there; try again.");
         }
     }
+
+    /// <summary>Refuses before the copy what <see cref="BeginRemovalAsync"/> would refuse after it.</summary>
+    protected virtual Task RequireRemovableAsync(IReadOnlyList<VolumeInfo> chain) => Task.CompletedTask;
 
     /// <summary>Atomically commits the whole chain to removal. Called while the chain is held.</summary>
     protected abstract Task<PendingRemoval> BeginRemovalAsync(IReadOnlyList<VolumeInfo> chain);
