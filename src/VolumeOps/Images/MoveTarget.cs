@@ -73,7 +73,7 @@ abstract class MoveTarget(ImageWork work)
                     $"the target domain already has a volume {volume.Name}, which does not come from an earlier attempt at this move. " +
                     "It was not changed; delete it first if it is not needed.");
             }
-            await DeleteAsync(volume);
+            await DeleteWithChildrenAsync(volume, from);
         }
     }
 
@@ -90,4 +90,15 @@ abstract class MoveTarget(ImageWork work)
         };
 
     protected abstract Task DeleteAsync(VolumeInfo volume);
+
+    /// <summary>A merge or a revert since the earlier attempt leaves copies above this one that are no longer in the chain.</summary>
+    async Task DeleteWithChildrenAsync(VolumeInfo volume, Guid from)
+    {
+        foreach (var child in work.ChildrenOf(volume).Where(child => child.Tags.MovedFrom == from))
+        {
+            using var locked = Lock([child.Uuid]);
+            await DeleteWithChildrenAsync(child, from);
+        }
+        await DeleteAsync(work.Find(volume.Name));
+    }
 }

@@ -113,6 +113,24 @@ public sealed class VolumeMoveTests
     }
 
     [Fact]
+    public async Task An_interrupted_move_starts_over_after_its_chain_has_become_shorter()
+    {
+        var (source, target) = await MovePools.StartAsync();
+        var silent = new Between(source.Leaving)
+        {
+            Copied = () => throw Refusal.Unavailable("no answer"),
+            Before = asked => _ = asked == 0 ? true : throw Refusal.Unavailable("no answer"),
+        };
+        await Assert.ThrowsAsync<Refusal>(() => MoveAsync(silent, target));
+        await source.Images.ChangeAsync(new VolumeChange.Merge { Volume = $"{MovePools.Volume}" }, null, CancellationToken.None);
+
+        await new VolumeMove(source.Leaving, target.Arriving).RunAsync($"{MovePools.Below}", new Told(_ => { }), CancellationToken.None);
+
+        Assert.True(Assert.Single(target.Term.Volumes.View().Volumes).IsUsable);
+        Assert.Empty(source.Term.Volumes.View().Volumes);
+    }
+
+    [Fact]
     public async Task While_it_is_not_known_whether_it_is_gone_the_copy_is_kept_unused_and_asking_again_goes_on()
     {
         foreach (var goes in new[] { true, false })
