@@ -10,6 +10,7 @@ using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.Storage.Block.Spm.Terms;
@@ -186,6 +187,38 @@ public sealed class SeveralDevicesTests
             (await Assert.ThrowsAsync<Refusal>(() => TestDomain.Creator(lun).CreateAsync(options))).Message, StringComparison.Ordinal);
         Assert.Equal(before, second.Peek(0, 1 << 20));
         Assert.Equal(0, mine.Writes);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_device_that_fails_or_hangs_gets_no_allocations_until_it_responds(bool hangs)
+    {
+        var (second, clock, read) = (new MemoryLun { Path = "/dev/new" }, new ManualClock(), new TaskCompletionSource());
+        using var lun = new LunSet(await TestDomain.LunAsync(), new FixedFinder(second), TimeProvider.System);
+        await using var term = await Term.BeginAsync(lun, 2);
+        var added = await term.AddAsync("/dev/new");
+        await term.Domain.ReadMetadataAsync();
+        var directory = Directory.CreateTempSubdirectory("spm-failing-");
+        var watch = new MetadataWatch(term.Domain, directory.FullName, clock, new ListLogger());
+
+        second.Reads = hangs ? read.Task : Task.FromException(new IOException("no path"));
+        var polling = watch.PollAsync();
+        clock.Pass(TimeSpan.FromMinutes(1));
+        Assert.True(SpinWait.SpinUntil(() => watch.Warnings.Any(), Hang.Limit));
+
+        Assert.Contains("cannot be read", Assert.Single(watch.Warnings).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(added.PvUuid, term.Domain.Devices.Working);
+        Assert.Equal(0, (await term.CreateAsync("during", 2)).Segments[0].Areas[0].PvIndex);
+
+        second.Reads = Task.CompletedTask;
+        read.SetResult();
+        await polling;
+        await watch.PollAsync();
+
+        Assert.Empty(watch.Warnings);
+        Assert.Equal(1, (await term.CreateAsync("after", 2)).Segments[0].Areas[0].PvIndex);
+        directory.Delete(recursive: true);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Storage.Block.Domain;
@@ -12,9 +13,21 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 {
     public const string RescanAdvice = "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME')";
 
+    readonly ConcurrentDictionary<LvmUuid, bool> failing = [];
+
     /// <summary>Physical volumes whose extents this host can use.</summary>
     public IReadOnlyList<string> Seen =>
         [.. lun.Others.Seen.Append(first).Except(Short().Select(pv => pv.Uuid)).Select(pv => pv.ToString())];
+
+    /// <summary>Those of <see cref="Seen"/> on which this host's guests may get space.</summary>
+    public IReadOnlyList<string> Working => [.. Seen.Except(Failing().Select(pv => pv.Uuid.ToString()))];
+
+    public IEnumerable<PhysicalVolume> Failing() => latest().PhysicalVolumes.Where(pv => Sees(pv) && !CanAllocateOn(pv));
+
+    /// <summary>The first device is exempt: while it fails, nothing can be committed.</summary>
+    public void SetFailing(PhysicalVolume pv, bool fails) => failing[pv.Uuid] = fails && pv.Uuid != first;
+
+    public bool CanAllocateOn(PhysicalVolume pv) => Sees(pv) && !failing.GetValueOrDefault(pv.Uuid);
 
     /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
     public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));
@@ -31,7 +44,7 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     public IEnumerable<string> Missing() => latest().PhysicalVolumes.Where(pv => !Sees(pv)).Select(Describe);
 
     /// <summary>The number of free extents that this host could allocate as SPM.</summary>
-    public long FreeExtents(VolumeGroup group) => new VolumeGroupDraft(group, Sees).FreeExtents;
+    public long FreeExtents(VolumeGroup group) => new VolumeGroupDraft(group, CanAllocateOn).FreeExtents;
 
     /// <returns>A description of the volume's first device that is not visible on this host; null if there is none.</returns>
     public string? Missing(VolumeGroup group, LogicalVolume volume) => volume.IsLinear

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.LvmMetadata;
+using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.Storage.Block.Repair;
 
 namespace OvirtSpm.Storage.Block.Hosting;
@@ -22,7 +24,12 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     /// <summary>Shares this loop's reads of the labels.</summary>
     public DeviceWatch? Devices { get; init; }
 
-    public IEnumerable<WarningReply> Warnings => [.. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? []];
+    public IEnumerable<WarningReply> Warnings =>
+    [
+        .. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? [],
+        .. domain.Devices.Failing().Select(pv =>
+            new WarningReply(WarningReply.Bad, $"{domain.Devices.PathOf(pv)} cannot be read, so no space is allocated on it")),
+    ];
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -70,7 +77,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         foreach (var pv in domain.Latest.PhysicalVolumes)
         {
             if ((pv.Index == 0 ? domain.Lun.Metadata : domain.Lun.Others.Metadata(pv.Uuid)) is { } device
-                && (await NewPhysicalVolume.ReadLabelAsync(device))?.PvUuid != pv.Uuid)
+                && (await ProbeAsync(pv, device))?.PvUuid != pv.Uuid)
             {
                 warnings.Add(new(WarningReply.Bad, $"the LVM label of {device.Name} has been erased or overwritten: a node that restarts "
                     + $"cannot open the device. Run 'spm domain repair --domain {Shell.Word(domain.Path)}"
@@ -78,6 +85,18 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
             }
         }
         return [.. warnings];
+    }
+
+    /// <summary>Reads a label. While that fails or hangs, the device gets no allocations, which would pause further guests.</summary>
+    async Task<PvLabel?> ProbeAsync(PhysicalVolume pv, IPvArea device)
+    {
+        var reading = NewPhysicalVolume.ReadLabelAsync(device).AsTask();
+        await ((Task)reading).WaitAsync(2 * domain.Timing.IoTimeout, clock).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        domain.Devices.SetFailing(pv, !reading.IsCompletedSuccessfully);
+        var label = await reading;
+        domain.Devices.SetFailing(pv, fails: false);
+        return label;
     }
 
     WarningReply[] Archive(DomainView view)

@@ -21,7 +21,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await LunReader.ViewAsync(domain)).Volumes;
 
-    public IReadOnlyList<string>? Devices => domain.Devices.Seen;
+    public IReadOnlyList<string>? Devices => domain.Devices.Working;
 
     public async Task<PoolSpace> SpaceAsync() => SpaceRules.Of((await domain.ReadMetadataAsync()).Group ?? domain.Latest, domain.Devices);
 

@@ -72,7 +72,8 @@ sealed class VolumeGrowth(
         }
         var highestEpoch = volumes.Find(volume)?.Export.Table.Epoch;
         var request = new ExtendVolumeRequest(
-            absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), domain.Devices.Seen, byOperator)
+            absoluteBytes, membership.Identity.HostId, membership.Generation, highestEpoch, Ids?.Next(), domain.Devices.Working,
+            byOperator)
         {
             Volume = $"{volume}",
         };

@@ -38,8 +38,8 @@ internal abstract record MapPlan
         if (isOpen && !isReduced && !MapTable.IsPrefix(present.Live, wanted))
         {
             // R12: replacing the table of an open map would redirect its user's I/O to other extents.
-            return new Refuse("it is open and mapped to extents that differ from the metadata: stop the program that uses it, "
-                + "then remove the map with 'dmsetup remove'");
+            return new Refuse("it is open, and mapped to a former device of its LUN or to extents that differ from the metadata: "
+                + "stop all guests and programs that use it on this host");
         }
         if (isOpen && present.ReadOnly != readOnly)
         {

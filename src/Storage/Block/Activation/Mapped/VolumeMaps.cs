@@ -65,8 +65,8 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
             var stack = isOpen
                 ? TailStack.Restore(
                     mapper, identity, table.AllocatedBytes, maximumBytes, holds ? group.ExtentSizeBytes : null, tail.NominalBytes)
-                    ?? throw Refusal.Conflict($"cannot activate volume {volume.Name}: it is held by device-mapper maps that this node did "
-                        + "not create. Stop the program that uses them, then remove them with 'dmsetup remove'.")
+                    ?? throw Refusal.Conflict($"cannot activate volume {volume.Name}: it is held by device-mapper maps that were cut off, "
+                        + "or that this node did not create. End the program that uses them, and activate the volume again.")
                 : TailStack.Create(
                     mapper, identity, table.AllocatedBytes,
                     table.AllocatedBytes < maximumBytes && !readOnly ? await writtenBytes() : maximumBytes,

@@ -71,7 +71,8 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
                 view.Require(target.Uuid, Devices.PathOf(target), Group.EndOf(target), what);
             }
         }
-        var free = new VolumeGroupDraft(Group, other => other.Uuid != pv.Uuid && Devices.Sees(other)).FreeExtents * Group.ExtentSizeBytes;
+        var free = new VolumeGroupDraft(Group, other => other.Uuid != pv.Uuid && Devices.CanAllocateOn(other)).FreeExtents
+            * Group.ExtentSizeBytes;
         var room = Math.Max(0, (SpaceRules.Of(Group, Devices) with { FreeBytes = free }).MaintenanceBytes);
         if (UsedBytes(pv) > room)
         {

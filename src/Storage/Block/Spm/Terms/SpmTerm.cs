@@ -127,7 +127,8 @@ sealed class SpmTerm : ITerm
                     return new TermStart.Failed(unknown.Reason);
             }
             domain.Seen.ObserveAsSpm(store.Current);
-            var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.Sees) { ConfirmInterval = domain.Timing.IoTimeout / 2 };
+            var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.CanAllocateOn)
+                { ConfirmInterval = domain.Timing.IoTimeout / 2 };
             var volumes = await VolumeTable.LoadAsync(domain, worker, fence);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
             if (plan.IsInterim)
