@@ -39,10 +39,11 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     public static BackupSelection OfGuest(IReadOnlyList<DomainSurvey> domains, string name)
     {
         var disks = DisksOf(domains).FindAll(disk => disk.HasGuest(name) && disk.Top is { Role: not "template", Format: not "tree" });
-        var running = disks.FindAll(disk => disk.WatchedAs is not null && disk.IsWrittenHere);
-        if (running.Exists(disk => disk.WatchedAs == name))
+        var written = disks.FindAll(disk => disk.IsWrittenHere);
+        if (written.Exists(disk => disk.WatchedAs == name))
         {
-            return new(running.FindAll(disk => disk.WatchedAs == name), []);
+            // The node of a local domain watches no guest.
+            return new(written.FindAll(disk => (disk.WatchedAs ?? name) == name), []);
         }
         var host = domains[0].Status.Name;
         if (disks is [])

@@ -64,7 +64,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         }
         var restored = await ImportAsync(target, request);
         var isNameTaken = plan.Alias is null && backup.Alias is not null;
-        context.Note("the original is gone, so the restored disk has its image UUID"
+        context.Note("the original is gone, so the restored disk has its image UUID, and the original's guests will use it"
             + (isNameTaken ? $"; it has no alias, because another disk is named '{backup.Alias}'" : ""));
         if (UpdatesLibvirt && !target.IsLocal && target.Domain.Domain != backup.Domain)
         {

@@ -24,9 +24,25 @@ abstract record RestorePlan
             throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
                 + "Name the disk to replace with --alias and --domain, or omit --in-place.");
         }
+        if (inPlace && alias is null && backup.Alias is { } name && volumes.Exists(one => one.Alias == name))
+        {
+            throw Refusal.Conflict($"the disk that is now named '{name}' is not the one that was backed up. "
+                + $"To replace its content all the same, add --alias {Shell.Word(name)}.");
+        }
         if (alias is not null)
         {
             DiskCatalog.RefuseTakenName(alias, null, volumes);
+        }
+        // The original may live on in another pool, and two disks with one id would share their backups.
+        var isForeign = backup.Domain is not null && !others.Append(chosen).Any(one => one?.Domain.Domain == backup.Domain);
+        if (isForeign && inPlace)
+        {
+            throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and its domain {backup.Domain} is "
+                + "not attached. Run the command on a host of that domain, or omit --in-place if the domain is lost.");
+        }
+        if (isForeign && alias is not null && alias != backup.Alias && !volumes.Exists(one => one.Alias == backup.Alias))
+        {
+            obstacle ??= "it has another name, and the original's domain is not attached";
         }
         return obstacle is null ? Recreate.Of(backup, alias, volumes) : new NewDisk(obstacle);
     }

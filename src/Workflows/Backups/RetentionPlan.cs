@@ -6,6 +6,9 @@ enum KeepReason
     /// <summary>It has one of the disk's newest backups.</summary>
     Recent,
 
+    /// <summary>It has one of the newest backups from one domain. A copy in another pool can have the disk's id.</summary>
+    RecentOfDomain,
+
     /// <summary>A manual backup, or one in a renamed folder, is based on it.</summary>
     BaseOfManual,
 
@@ -24,6 +27,9 @@ sealed record RetentionPlan(
     Dictionary<StoredBackup, KeepReason> Kept, List<StoredBackup> Unneeded, List<StoredArchive> UnneededArchives,
     List<StoredBackup> CountedBackups, List<StoredArchive> CountedArchives)
 {
+    /// <summary>A domain that has written no backup of the disk for this long is assumed not to have it any more.</summary>
+    static readonly TimeSpan DomainTurn = TimeSpan.FromDays(8);
+
     /// <param name="archives">All archives of the guests that have had the disk.</param>
     /// <param name="damaged">The files of the backups and archives that cannot be restored. They do not count towards the number.</param>
     public static RetentionPlan For(
@@ -43,6 +49,10 @@ sealed record RetentionPlan(
         var counted = series.Where(backup => !damaged.Contains(backup.File)).Take(keep).ToList();
         var recent = counted.Count < keep ? series : series[..(series.IndexOf(counted[^1]) + 1)];
         Spare(recent, KeepReason.Recent);
+        var ofDomains = series.Where(one => one.Manifest.Domain is not null && !damaged.Contains(one.File))
+            .GroupBy(one => one.Manifest.Domain).Where(ofDomain => now - ofDomain.First().Manifest.Taken < DomainTurn)
+            .SelectMany(ofDomain => ofDomain.Take(keep)).ToList();
+        Spare(ofDomains, KeepReason.RecentOfDomain);
         Spare(catalog.All.Except(series), KeepReason.BaseOfManual);
         Spare(series.Where(one => recent.Exists(newer => BackupOrder.MayBeNewer(one, newer, now))), KeepReason.MayBeNewer);
 
@@ -56,6 +66,6 @@ sealed record RetentionPlan(
         var unneeded = series.FindAll(backup => !roots.ContainsKey(catalog.ChainOf(backup)[0]));
         var kept = series.Except(unneeded).ToDictionary(backup => backup, backup => roots[catalog.ChainOf(backup)[0]]);
         var unneededArchives = automatic.FindAll(archive => archive.BackupsIn(catalog).Exists(unneeded.Contains));
-        return new(kept, unneeded, unneededArchives, counted, countedArchives);
+        return new(kept, unneeded, unneededArchives, [.. counted.Union(ofDomains)], countedArchives);
     }
 }

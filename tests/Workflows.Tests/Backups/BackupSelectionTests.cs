@@ -113,6 +113,21 @@ public sealed class BackupSelectionTests
         Assert.Equal(db, Assert.Single(BackupSelection.OfHost([domain], new([]), [], Now).Twins()).Top);
     }
 
+    [Fact]
+    public void A_running_guest_includes_its_disk_in_a_domain_that_watches_no_guest()
+    {
+        DomainSurvey Running(string name, VolumeReply disk)
+        {
+            var domain = Survey(name, disk);
+            var status = domain.Status with { Active = [new(disk.Volume, false, "", 0, 0, 0, 0)] };
+            return domain with { Status = status, Guests = [Guest(1, "vm", disk)] };
+        }
+
+        var shared = Running("main", db) with { Watched = [new("vm", "", "running", [new(db.Volume, "quiet", 0, 0, 0, 0, 0, "", [])])] };
+
+        Assert.Equal(["db", "data"], BackupSelection.OfGuest([shared, Running("fast", data)], "vm").Chosen.Select(disk => disk.Name));
+    }
+
     [Theory]
     [InlineData("vm", "is active on host2")]
     [InlineData("typo", "has no guest 'typo'")]

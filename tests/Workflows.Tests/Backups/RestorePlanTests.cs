@@ -14,6 +14,7 @@ public sealed class RestorePlanTests
     [InlineData("only snapshots", null, true, "recreate as db")]
     [InlineData("only a branch", null, false, "recreate as db")]
     [InlineData("name taken", null, false, "recreate as ")]
+    [InlineData("name taken", null, true, "Conflict")]
     [InlineData("name taken", "db", false, "Conflict")]
     [InlineData("name taken", "db", true, "replace 00000066")]
     [InlineData("exists", null, false, "new disk: 'db' has the original's image UUID")]
@@ -28,6 +29,17 @@ public sealed class RestorePlanTests
     [InlineData("two of the name", "db", true, "Invalid")]
     public void A_disk_is_recreated_copied_replaced_or_refused(string state, string? alias, bool inPlace, string expected) =>
         Assert.StartsWith(expected, Outcome(() => RestorePlan.For(Manifest(db), alias, inPlace, null, [TargetOf(state)], SilentOf(state))));
+
+    [Theory]
+    [InlineData("gone", null, false, "recreate as db")]
+    [InlineData("gone", "db", false, "recreate as db")]
+    [InlineData("gone", "trial", false, "new disk")]
+    [InlineData("gone", null, true, "NotFound")]
+    [InlineData("name taken", "shop", false, "recreate as shop")]
+    [InlineData("exists", null, true, "replace")]
+    public void A_copy_from_another_pool_does_not_get_the_id_of_its_original(string state, string? alias, bool inPlace, string expected) =>
+        Assert.StartsWith(
+            expected, Outcome(() => RestorePlan.For(Manifest(db) with { Domain = "far" }, alias, inPlace, null, [TargetOf(state)], null)));
 
     [Fact]
     public void In_place_looks_only_in_the_domain_that_the_user_has_named() =>

@@ -55,6 +55,21 @@ public sealed class RetentionPlanTests
         Assert.Equal(deletedArchives, string.Join(' ', plan.UnneededArchives.Select(one => one.Checkpoint)));
     }
 
+    [Theory]
+    [InlineData(24, "c a")]
+    [InlineData(240, "c b a")]
+    public void A_twin_in_another_domain_does_not_displace_the_backups_of_the_original(int hoursAgo, string deleted)
+    {
+        var manifests = "abcd".Select((name, index) => Manifest(db, $"{name}", name < 'c' ? hoursAgo - index : 4 - index) with
+        {
+            Number = index + 1, Domain = name < 'c' ? "original" : "twin", After = null,
+        });
+
+        var plan = RetentionPlan.For(new(manifests.Select(Stored)), BackedUpDisk.Of(db), [], keep: 1, new HashSet<string>(), Now);
+
+        Assert.Equal(deleted, string.Join(' ', plan.Unneeded.Select(one => one.Manifest.Id)));
+    }
+
     static Guests.Definitions.ArchivedDisk Entry(VolumeReply disk, string checkpoint) =>
         new($"vd{disk.Slot}", disk.Image, checkpoint, checkpoint, $"{disk.Alias}.qcow2");
 
