@@ -31,6 +31,9 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>Name of the disk's link.</summary>
     public string? Link { get; init; }
 
+    /// <summary>What the guest has opened through the link; null from earlier releases.</summary>
+    public string? LinkTarget { get; init; }
+
     /// <summary>The disk was activated manually before it was attached, so it stays active after it is detached.</summary>
     public bool WasActive { get; init; }
 

@@ -110,7 +110,9 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
         if (order.Link is var (name, depth) && !layers[depth].IsSocket)
         {
-            host.Links.Link(name, host.Links.Resolve(layers[depth].Path));
+            var target = host.Links.Resolve(layers[depth].Path);
+            host.Links.Link(name, target);
+            list.Update([wanted], linked => linked with { LinkTarget = target });
         }
         return wanted;
     }
@@ -350,6 +352,26 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         {
             await host.Guests.ForgetAtAsync(attachment.Guest);
         }
+    }
+
+    /// <summary>Restores the links of attached disks, which are lost with the state directory, and removes outdated ones.</summary>
+    public async Task RepairLinksAsync()
+    {
+        foreach (var earlier in list.All)
+        {
+            using var held = await list.LockAsync(earlier.Disk);
+            if (list.Current(earlier) is not { Link: { } name, LinkTarget: { } target, HasEnded: false }
+                || host.Links.Resolve(host.Links.PathOf(name)) == target)
+            {
+                continue;
+            }
+            host.Links.Link(name, target);
+            var all = await host.Volumes.ReadAsync();
+            var chain = DiskMap.Of(all).FindAddress(earlier.Disk) is { } top ? SnapshotList.ChainOf(top, all) : [];
+            chain.Where(volume => host.Find(volume.Uuid) is not null).ToList()
+                .ForEach(volume => host.Links.Expose(host.Volumes.Present(volume)));
+        }
+        PruneLinks();
     }
 
     /// <summary>Removes links to inactive volumes, which can remain because the directory survives a reboot.</summary>

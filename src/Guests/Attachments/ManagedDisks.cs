@@ -107,17 +107,17 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
 
     public async Task RunAsync(CancellationToken stop)
     {
-        for (var isPruned = false; !stop.IsCancellationRequested;
+        for (var hasRepairedLinks = false; !stop.IsCancellationRequested;
             await Pause.ForAsync(disks.List.All.IsEmpty ? Idle : Busy, host.Clock, stop))
         {
             if (!disks.IsReady)
             {
                 continue;
             }
-            if (!isPruned)
+            if (!hasRepairedLinks)
             {
-                isPruned = true;
-                Start("links", "outdated links cannot be removed", () => Task.Run(disks.PruneLinks, stop));
+                hasRepairedLinks = true;
+                Start("links", "the paths of disks cannot be updated", disks.RepairLinksAsync);
             }
             foreach (var one in disks.List.All)
             {

@@ -4,10 +4,10 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Libvirt;
 
-/// <summary>libvirt reports the kind of a device's first error for as long as the guest runs.</summary>
 [Trait("suite", "libvirt")]
 public sealed class LibvirtPauseTests
 {
+    /// <summary>libvirt reports the kind of a device's first error for as long as the guest runs.</summary>
     [Fact]
     public async Task A_guest_that_once_had_a_storage_error_later_waits_for_space()
     {
@@ -39,6 +39,27 @@ public sealed class LibvirtPauseTests
         await WaitsForSpaceAsync(a);
 
         await a.UntilAsync("an SPM has deleted the filler", "spm volume delete filler");
+        await pool.WritesOnAsync(a);
+    }
+
+    [Fact]
+    public async Task A_running_guest_is_watched_again_after_the_loss_of_the_state_directory()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        var a = pool.A;
+        await File.WriteAllBytesAsync($"{pool.Folder}/boot", BootSectorGuest.BootDisk(0, 224 << 11));
+        await pool.CreateGuestAsync();
+        await a.WatchesAsync();
+        await a.DoAsync("spm disk snapshot db before");
+
+        await a.KillAsync("node", "TERM");
+        await a.DoAsync("rm -r \"$(dirname \"$(readlink /run/spm/disks)\")\"");
+        await a.StartNodeAsync();
+        await a.JoinedAsync();
+
+        await a.WatchesAsync();
+        await a.UntilAsync("the pool has an SPM", "spm domain set --warn 90%");
+        await a.DoAsync("spm disk snapshot db after");
         await pool.WritesOnAsync(a);
     }
 
