@@ -39,6 +39,28 @@ public sealed class DeactivationTests
         await host.Activator.ActivateAsync("disk", readOnly: false);
     }
 
+    [Fact]
+    public async Task R10_a_lost_volume_is_not_served_read_only_or_as_a_parent_while_its_former_guest_runs()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var (parent, top) = (await term.CreateAsync(), Guid.Parse("eeeeeeee-0000-0000-0000-000000000002"));
+        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{parent}" });
+        term.Lun.Poke(MovePools.OffsetOf(term, top), MarkingImager.Mark);
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var chains = host.Volumes().Chains;
+        host.Outlived[$"{parent}"] = ["process 4711 (qemu)"];
+
+        foreach (var (volume, readOnly) in new[] { (parent, true), (top, true), (top, false) })
+        {
+            var refusal = await Assert.ThrowsAsync<Refusal>(() => chains.ActivateAsync($"{volume}", readOnly));
+            Assert.Contains("was taken from process 4711 (qemu)", refusal.Message, StringComparison.Ordinal);
+        }
+
+        // A guest that has lost its whole chain gets it back, because the top has not changed.
+        host.Outlived[$"{top}"] = ["process 4711 (qemu)"];
+        await chains.ActivateAsync($"{top}", readOnly: false);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

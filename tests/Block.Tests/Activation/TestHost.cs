@@ -92,7 +92,11 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     /// <summary>Who has every served volume open.</summary>
     public List<string> Programs { get; } = [];
 
-    public IReadOnlyList<string> FormerUsers(string socketPath) => [.. Programs];
+    /// <summary>The programs that have lost one volume, by its name.</summary>
+    public Dictionary<string, string[]> Outlived { get; } = [];
+
+    public IReadOnlyList<string> FormerUsers(string socketPath) =>
+        [.. Programs, .. Outlived.GetValueOrDefault(Path.GetFileNameWithoutExtension(socketPath), [])];
 
     public IServedVolume Serve(string socketPath, INbdExport export) => new Served(socketPath, this);
 

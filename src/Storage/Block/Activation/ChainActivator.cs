@@ -43,6 +43,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     throw Refusal.Conflict($"volume {layer.Name} cannot be used: {fault}.");
                 }
             }
+            RefuseFormerUsers(chain, isWritable: !readOnly || incoming);
             orphans.Remove(chain[0].Uuid);
             await AdoptOrphansAsync(chain);
             var added = new List<Guid>();
@@ -86,6 +87,22 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         finally
         {
             changing.Release();
+        }
+    }
+
+    /// <summary>
+    /// R10: a QEMU that has lost a volume also reconnects while it is read-only, and writes as soon as a merge makes it writable. Only the
+    /// former users of a writable top may return, which <see cref="VolumeActivator"/> decides. A template never becomes writable.
+    /// </summary>
+    void RefuseFormerUsers(IReadOnlyList<VolumeInfo> chain, bool isWritable)
+    {
+        var returning = isWritable ? activator.Exporter.FormerUsers(chain[0].Uuid) : [];
+        foreach (var layer in chain.Where(layer => layer.Slot?.Role != VolumeRole.Shared && activator.Find(layer.Uuid) is null))
+        {
+            if (activator.Exporter.FormerUsers(layer.Uuid).Except(returning).ToList() is [_, ..] programs)
+            {
+                throw VolumeActivator.Taken(layer, programs);
+            }
         }
     }
 

@@ -197,10 +197,13 @@ sealed class VolumeActivator
         if (Exporter.FormerUsers(volume.Uuid) is [_, ..] programs
             && !await WriteStamp.IsLastWriterAsync(domain, slot, maps.HostId, volume.Slot!.Generation))
         {
-            throw Refusal.Conflict($"volume {volume.Name} was taken from {string.Join(", ", programs)} on this host, which would "
-                + "reconnect and corrupt it. End that program without resuming its guest, and activate the volume again.");
+            throw Taken(volume, programs);
         }
     }
+
+    public static Refusal Taken(VolumeInfo volume, IEnumerable<string> programs) => Refusal.Conflict(
+        $"volume {volume.Name} was taken from {string.Join(", ", programs)} on this host, which would reconnect and corrupt it. "
+        + "End that program without resuming its guest, and activate the volume again.");
 
     /// <summary>Clears the entry of a failed activation.</summary>
     async Task ClearUnlessMappedAsync(int slot, ulong generation)
