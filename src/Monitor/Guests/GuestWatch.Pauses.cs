@@ -127,7 +127,8 @@ public sealed partial class GuestWatch
         var status = await current.RunStatusAsync(stop);
         return () =>
         {
-            var decision = ResumeRule.Decide(status, causes.Faults, disks.HasSpace, node => AfterError(node, probed, Now - began));
+            var decision = ResumeRule.Decide(
+                status, causes.Faults, disks.HasSpace, node => AfterError(node, probed, Now - began), pause.Policy.Behavior);
             // If the run state has changed, the probes belong to an earlier pause. The next poll evaluates the new one.
             var isOutdated = HasFailed && before != runChanges;
             if (decision is ResumeDecision.Continue && (isOutdated || causes.AwaitsPoll || causes.Faults.Count == 0))
@@ -187,7 +188,6 @@ public sealed partial class GuestWatch
         switch (decision)
         {
             case ResumeDecision.Continue:
-                var recovered = FailedVolumes;
                 Begin(async () =>
                 {
                     var sent = Now;
@@ -196,7 +196,6 @@ public sealed partial class GuestWatch
                     {
                         // The reply to cont only acknowledges the command; the RESUME event reports that the guest is running.
                         instruments.Resumed(byError);
-                        Array.ForEach(recovered, storage.Resumed);
                         if (byError)
                             pause = pause.Continued(sent);
                         FinishResume("");

@@ -19,9 +19,4 @@ public interface IStorageProbe
 {
     /// <summary>May hang for as long as the storage does, so the caller must apply a timeout.</summary>
     ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop);
-
-    /// <summary>Reports that a guest was resumed on the strength of a probe of this volume.</summary>
-    void Resumed(VolumeKey volume)
-    {
-    }
 }

@@ -22,7 +22,8 @@ public static class ResumeRule
     /// <param name="hasSpace">Whether the volume under a device's node has space again; null if it is not in this pool.</param>
     /// <param name="storage">Whether failed requests to a device's node may be retried; null if its volume is not in this pool.</param>
     public static ResumeDecision Decide(
-        string runStatus, IReadOnlyList<DeviceFault> faults, Func<string, bool?> hasSpace, Func<string, StorageHealth?> storage)
+        string runStatus, IReadOnlyList<DeviceFault> faults, Func<string, bool?> hasSpace, Func<string, StorageHealth?> storage,
+        ResumeBehavior behavior = ResumeBehavior.AutoResume)
     {
         // "running" may be stale: QEMU sends BLOCK_IO_ERROR before it stops the vCPUs.
         if (runStatus is not ("io-error" or "running"))
@@ -32,7 +33,8 @@ public static class ResumeRule
         bool IsOwn(DeviceFault fault) => fault.Kind is FaultKind.NoSpace
             ? hasSpace(fault.NodeName) is not null
             : storage(fault.NodeName) is not null;
-        foreach (var fault in faults.Any(IsOwn) ? faults.Where(IsOwn) : faults)
+        bool IsHeld(DeviceFault fault) => fault.Kind is FaultKind.Failed && behavior is ResumeBehavior.LeavePaused;
+        foreach (var fault in faults.Any(IsOwn) ? faults.Where(fault => IsOwn(fault) || IsHeld(fault)) : faults)
         {
             var reason = fault.Kind is FaultKind.NoSpace ? AfterFull(fault, hasSpace) : AfterError(fault, storage);
             if (reason is not null)

@@ -36,6 +36,9 @@ public sealed record StoragePause(PausePolicy Policy)
     /// <summary>A guest that runs this long after a resume is considered recovered, and its backoff is reset.</summary>
     public static readonly TimeSpan Settled = TimeSpan.FromMinutes(1);
 
+    /// <summary>The backoff has then outlasted a short outage.</summary>
+    private const int ManyTries = 5;
+
     private TimeSpan? RanAt { get; init; }
 
     private TimeSpan? PausedAt { get; init; }
@@ -43,6 +46,8 @@ public sealed record StoragePause(PausePolicy Policy)
     private int Tries { get; init; }
 
     private TimeSpan TriedAt { get; init; }
+
+    private string Advice => Tries >= ManyTries ? ". If an NFS server has revoked its lock, restart the guest" : "";
 
     public bool IsPaused => PausedAt is not null;
 
@@ -82,7 +87,7 @@ public sealed record StoragePause(PausePolicy Policy)
         }
         return Tries > 0 && now - TriedAt < TryAgain.After(Tries)
             ? new PauseDecision.Hold($"it was resumed {Tries} times and paused again each time; "
-                + $"the next attempt is within {TryAgain.After(Tries).TotalSeconds:0} s")
+                + $"the next attempt is within {TryAgain.After(Tries).TotalSeconds:0} s{Advice}")
             : new PauseDecision.Try();
     }
 }

@@ -63,6 +63,10 @@ public class ResumeRuleTests
         Assert.IsType<ResumeDecision.Continue>(ResumeRule.Decide("io-error", [own, foreign], _ => null, Storage));
     }
 
+    [Fact]
+    public void With_leave_paused_an_error_in_another_pool_keeps_the_guest_paused_after_an_extend() =>
+        Assert.IsType<ResumeDecision.Leave>(ResumeRule.Decide("io-error", [Ours, Sick], _ => true, _ => null, ResumeBehavior.LeavePaused));
+
     /// One disk is full, another has lost its storage: either alone is not enough.
     [Theory]
     [InlineData(true, true, null)]

@@ -26,7 +26,7 @@ static class FileParts
                 volume =>
                     volume.Domain == domain.Uuid && activator.Find(volume.Volume) is { File.Info.Slot: { } slot }
                         ? FileSpace.MaxBytes(slot.CapacityBytes) : null, refusals, ThisHost.BootClock),
-                            new FileProbe(domain, membership, activator, ThisHost.BootClock), GrowthPolicy.Default, ThisHost.BootClock,
+                            new FileProbe(domain, membership, activator), GrowthPolicy.Default, ThisHost.BootClock,
             new MonitorInstruments(node.Metrics.Meter), log)
         {
             Store = new WatchedGuestsFile(node.Sockets, BootId.Read()), History = history,

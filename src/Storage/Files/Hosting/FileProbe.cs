@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
 
@@ -8,13 +7,8 @@ namespace OvirtSpm.Storage.Files.Hosting;
 /// <remarks>
 /// Resuming is safe: if another program has locked the file meanwhile, the server rejects the guest's retried writes (F2).
 /// </remarks>
-sealed class FileProbe(FileDomain domain, Membership membership, FileActivator activator, TimeProvider clock) : IStorageProbe
+sealed class FileProbe(FileDomain domain, Membership membership, FileActivator activator) : IStorageProbe
 {
-    /// <summary>A guest that fails again within this time after it was resumed is assumed to have lost its file lock.</summary>
-    static readonly TimeSpan TooSoon = TimeSpan.FromMinutes(1);
-
-    readonly ConcurrentDictionary<Guid, long> resumedAt = [];
-
     public async ValueTask<StorageHealth> ProbeAsync(VolumeKey volume, CancellationToken stop)
     {
         if (volume.Domain != domain.Uuid || activator.Find(volume.Volume) is not { } there)
@@ -34,15 +28,8 @@ sealed class FileProbe(FileDomain domain, Membership membership, FileActivator a
         {
             return new StorageHealth.Broken("this node does not currently hold its host id, so it is not resumed");
         }
-        if (resumedAt.TryGetValue(volume.Volume, out var before) && clock.GetElapsedTime(before) < TooSoon)
-        {
-            return new StorageHealth.Broken("the storage responds, but the guest's I/O still fails: "
-                + "this host was disconnected for so long that the server revoked its lock. Restart the guest");
-        }
         return new StorageHealth.Healthy();
     }
-
-    public void Resumed(VolumeKey volume) => resumedAt[volume.Volume] = clock.GetTimestamp();
 
     async Task ReadAsync(ActiveFile there)
     {
