@@ -62,7 +62,7 @@ static class LocalDomain
             + "or back the disk up with 'spm volume export'; the guest can keep running.";
 
     public const string NotMoved = "volumes on local storage share blocks with each other, "
-        + "so they can be copied but not moved: use 'spm volume export', then 'spm volume import'.";
+        + "so they can be copied but not moved: use 'spm volume create --from', or 'spm volume export' and then 'spm volume import'.";
 
     public static bool Is(string kind) => kind is Btrfs or Thin;
 }

@@ -25,6 +25,9 @@ abstract class MoveTarget(ImageWork work)
     /// </summary>
     public IDisposable Lock(IEnumerable<Guid> volumes) => work.Locks.Take(volumes);
 
+    /// <inheritdoc cref="VolumeLocks.AwaitCopyTurnAsync"/>
+    public Task<IDisposable> AwaitCopyTurnAsync(Guid template, CancellationToken stop) => work.Locks.AwaitCopyTurnAsync(template, stop);
+
     /// <summary>
     /// R46: checks the free space. Raw volumes that become sparse files are not counted, as their usage is unknown before the copy.
     /// </summary>

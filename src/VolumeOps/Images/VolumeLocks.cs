@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>
@@ -9,6 +11,7 @@ sealed class VolumeLocks
     const int Exclusive = -1;
 
     readonly Dictionary<Guid, int> taken = [];
+    readonly ConcurrentDictionary<Guid, SemaphoreSlim> turns = [];
 
     /// <summary>The volumes that are currently locked.</summary>
     public IReadOnlyList<Guid> Busy()
@@ -24,6 +27,14 @@ sealed class VolumeLocks
 
     /// <summary>Acquires shared locks, which keep the volumes from being changed.</summary>
     public IDisposable Share(IEnumerable<Guid> volumes) => Take(volumes, exclusive: false);
+
+    /// <summary>Waits until no other request is copying this template into the domain, because its result then serves both.</summary>
+    public async Task<IDisposable> AwaitCopyTurnAsync(Guid template, CancellationToken stop)
+    {
+        var turn = turns.GetOrAdd(template, _ => new SemaphoreSlim(1));
+        await turn.WaitAsync(stop);
+        return new Turn(turn);
+    }
 
     Taken Take(IEnumerable<Guid> volumes, bool exclusive)
     {
@@ -44,6 +55,11 @@ sealed class VolumeLocks
             }
         }
         return mine;
+    }
+
+    sealed class Turn(SemaphoreSlim turn) : IDisposable
+    {
+        public void Dispose() => turn.Release();
     }
 
     sealed class Taken(VolumeLocks owner) : IDisposable

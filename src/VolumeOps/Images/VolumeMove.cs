@@ -86,6 +86,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         {
             var top = lent.Volumes[0];
             var isTemplate = top.Slot.Role == VolumeRole.Shared;
+            using var turn = isTemplate ? await target.AwaitCopyTurnAsync(top.Uuid, stop) : null;
             if (isTemplate && target.Find(top.Uuid) is { IsUsable: true } there)
             {
                 replica = Identity(there.Slot!).Equals(Identity(top.Slot)) ? there : throw Refusal.Conflict(

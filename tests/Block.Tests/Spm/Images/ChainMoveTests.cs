@@ -46,6 +46,21 @@ public sealed class ChainMoveTests
         Assert.Equal((Whole, "other"), (Usable(source), Usable(target)));
     }
 
+    [Fact]
+    public async Task Requests_for_the_same_template_share_one_copy()
+    {
+        var (source, target) = (await LeadAsync(await full.Value), await LeadAsync(await empty.Value));
+        var writable = new TaskCompletionSource();
+        target.Lun.BeforeWrite = (_, _) => writable.Task;
+
+        var copies = Enumerable.Range(0, 3)
+            .Select(_ => new VolumeMove(source.Leaving, target.Arriving).ReplicateAsync("base", unseen, default)).ToList();
+        writable.SetResult();
+
+        await Task.WhenAll(copies);
+        Assert.Equal("base", Usable(target));
+    }
+
     [Theory]
     [InlineData("source")]
     [InlineData("target")]
