@@ -25,7 +25,8 @@ sealed record Packing(string Program, string Package)
             [0xFD, 0x37, 0x7A, 0x58, 0x5A, 0x00, ..] => new("xz", "xz-utils") { Options = ["-dc", "--threads=0"] },
             [0x42, 0x5A, 0x68, >= 0x31 and <= 0x39, 0x31, 0x41, 0x59, 0x26, 0x53, 0x59, ..] => new("bzip2", "bzip2"),
             // The second pattern is a skippable frame, with which parallel compressors start.
-            [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] => new("zstd", "zstd"),
+            [0x28, 0xB5, 0x2F, 0xFD, ..] or [>= 0x50 and <= 0x5F, 0x2A, 0x4D, 0x18, ..] =>
+                new("zstd", "zstd") { Options = ["-dc", "--long=31"] },
             _ => null,
         };
     }
