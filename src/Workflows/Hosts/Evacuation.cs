@@ -56,12 +56,20 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         {
             context.Warn($"'{source}' is not in maintenance, and only its registered guests are known: {silence}");
         }
-        await StartRegisteredAsync();
-        if (!isUp && outcomes is [])
+        var listing = isUp ? Task.FromResult<string[]?>([]) : TryListAsync();
+        await Task.WhenAny(listing, Task.Delay(RetryDelay, context.Clock, context.Stop));
+        // A host that is off never answers, and its guests must not wait for that.
+        if (listing.IsCompleted)
         {
-            await FindGuestsWithoutNodeAsync();
+            AddGuestsWithoutNode(await listing);
         }
-        return new(target, outcomes, DescribeFailure());
+        await StartRegisteredAsync();
+        if (outcomes is [])
+        {
+            AddGuestsWithoutNode(await listing);
+            await (await listing is null ? FindActiveDisksAsync() : Task.CompletedTask);
+        }
+        return new(target, outcomes, DescribeFailure(isAlive: listing is { IsCompletedSuccessfully: true, Result: not null }));
     }
 
     static bool IsOfLibvirt(GuestReply guest) => LibvirtAddress.DomainOf(guest.Qmp) is not null;
@@ -126,6 +134,10 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         var (from, to) = (LibvirtOf(source), LibvirtOf(target));
         var persistent = await from.ListAsync("--persistent");
         var autostart = await from.ListAsync("--autostart");
+        foreach (var guest in await from.ListAsync("--inactive", "--with-managed-save"))
+        {
+            context.Warn($"guest '{guest}' stays on '{source}' with its saved memory, which a start on another host makes unusable.");
+        }
         foreach (var guest in await from.ListAsync())
         {
             await TryAsync(guest, "migrated", async () =>
@@ -196,17 +208,17 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     }
 
     /// <summary>Guests outlive their node, so a host whose node is down may still run some.</summary>
-    async Task FindGuestsWithoutNodeAsync()
+    void AddGuestsWithoutNode(string[]? running)
     {
-        if (await TryListAsync() is { } running)
+        foreach (var guest in running ?? [])
         {
-            foreach (var guest in running)
-            {
-                Add(new(guest, "left", $"it runs on '{source}', whose node does not respond. Start that node."));
-            }
-            return;
+            Add(new(guest, "left", $"it runs on '{source}', whose node does not respond. Start that node."));
         }
-        // libvirt is silent if its host is off, but also if the user cannot log in there. Fencing releases the disks.
+    }
+
+    /// <summary>libvirt is silent if its host is off, but also if the user cannot log in there. Fencing releases the disks.</summary>
+    async Task FindActiveDisksAsync()
+    {
         foreach (var url in nodes)
         {
             await using var node = context.Connect(url, ReplyTimeout);
@@ -253,14 +265,14 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         Report(outcome);
     }
 
-    Refusal? DescribeFailure()
+    Refusal? DescribeFailure(bool isAlive)
     {
         var left = outcomes.Where(one => one.Error is not null).Select(one => one.Guest).ToList();
         if (left is [])
         {
             return null;
         }
-        var advice = silence is null
+        var advice = isAlive
             ? "Fix the causes"
             : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'";
         return Refusal.Conflict($"not moved from '{source}': {string.Join(", ", left)}. {advice}, and repeat the command.");

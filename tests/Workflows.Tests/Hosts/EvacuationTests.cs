@@ -65,7 +65,21 @@ public sealed class EvacuationTests
         pool.Libvirt.Add(new Guest("web"));
         (pool.Node.Hosts.IsDown, pool.Libvirt.IsDown) = (true, isOff);
 
-        Assert.Equal(isOff, (await pool.EvacuateAsync()).Failure is null);
+        var failure = (await pool.EvacuateAsync()).Failure;
+
+        Assert.Equal(isOff, failure is null);
+        Assert.DoesNotContain("confirm-dead", failure?.Message ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_saved_guest_is_named_in_a_warning()
+    {
+        await using var pool = await Pool.StartAsync();
+        pool.Libvirt.Add(new Guest("web", IsSaved: true));
+        var command = new TestCommand();
+
+        Assert.Null((await pool.EvacuateAsync(command.Context)).Failure);
+        Assert.Contains("guest 'web' stays on 'host1' with its saved memory", Assert.Single(command.Notes), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +113,7 @@ public sealed class EvacuationTests
             });
     }
 
-    sealed record Guest(string Name, bool IsPersistent = false, bool HasAutostart = false, bool CanMigrate = true);
+    sealed record Guest(string Name, bool IsPersistent = false, bool HasAutostart = false, bool CanMigrate = true, bool IsSaved = false);
 
     /// <summary>Two hosts' libvirt, behind the virsh commands that an evacuation uses.</summary>
     sealed class ScriptedLibvirt
@@ -120,7 +134,8 @@ public sealed class EvacuationTests
             if (words[1] == "list")
             {
                 var listed = guests.Where(one => one.IsPersistent || !words.Contains("--persistent"))
-                    .Where(one => one.HasAutostart || !words.Contains("--autostart"));
+                    .Where(one => one.HasAutostart || !words.Contains("--autostart"))
+                    .Where(one => one.IsSaved == words.Contains("--with-managed-save"));
                 return Task.FromResult(string.Join('\n', listed.Select(one => one.Name)));
             }
             var guest = guests.Single(one => one.Name == words[Array.IndexOf(words, "--domain") + 1]);
