@@ -45,6 +45,40 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
+    public void A_leftover_definition_with_the_name_of_a_guest_is_refused_with_the_command_that_removes_it()
+    {
+        B.Libvirt.Define(DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid></domain>"));
+        Assert.Contains($"virsh undefine {Guid.AllBitsSet}", Assert.Throws<Refusal>(() => site.Step(B, DefinitionAction.Define)).Message);
+
+        B.Libvirt.Undefine("vm");
+        site.Start(B);
+    }
+
+    [Fact]
+    public void A_registration_warns_of_a_path_that_is_in_no_domain()
+    {
+        var edited = DomainXml.Parse($"{DefinedOn(A)!.Root}");
+        edited.Disks[0].Element.SetAttributeValue("type", "block");
+        edited.Disks[0].Element.Element("source")!.ReplaceAll(new XAttribute("dev", $"/run/spm/disks/typo.{Guid.AllBitsSet}"));
+        A.Libvirt.Define(DomainXml.Parse($"{edited.Root}"));
+
+        Assert.Contains(site.Step(A, DefinitionAction.Register).Guest!.Warnings!, warning => warning.Contains("is in no domain"));
+    }
+
+    [Fact]
+    public void H12_a_migration_keeps_the_unsaved_edits_of_its_destination()
+    {
+        site.Step(B, DefinitionAction.Define);
+        B.Libvirt.Define(DomainXml.Parse($"{DefinedOn(B)!.Root}".Replace("first", "edited")));
+        site.Start(A);
+        site.Wait(40);
+
+        site.Step(B, DefinitionAction.Arrive, $"{DefinedOn(A)!.Root}");
+
+        Assert.Contains(KeptOn(B), archive => $"{archive.Definition.Root}".Contains("edited"));
+    }
+
+    [Fact]
     public void A_guest_whose_disk_was_exchanged_on_another_host_is_still_listed_as_running()
     {
         site.Start(A);

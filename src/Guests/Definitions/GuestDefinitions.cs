@@ -202,7 +202,9 @@ sealed class GuestDefinitions : IGuestDefinitions
                 guest = await runs.BeginAsync(guest, XmlOf(step));
                 return new(runs.NotesOf(guest.Uuid).AddTo(guest.Describe()));
             case DefinitionAction.Arrive:
-                return await PublishAsync(await runs.ArriveAsync(guest, XmlOf(step)));
+                var arrival = new GuestNotes();
+                local.KeepEdits(guest, arrival);
+                return await PublishAsync(await runs.ArriveAsync(guest, XmlOf(step), arrival));
             case DefinitionAction.End:
                 await runs.TendAsync(guest);
                 return new();

@@ -60,11 +60,11 @@ sealed class GuestRuns(
     }
 
     /// <summary>Joins the run of a migration's source. QEMU transfers the firmware state itself.</summary>
-    public async Task<RegisteredGuest> ArriveAsync(RegisteredGuest guest, DomainXml arriving)
+    public async Task<RegisteredGuest> ArriveAsync(RegisteredGuest guest, DomainXml arriving, GuestNotes notes)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         folder.RefuseSharedNvram(arriving);
-        var (files, notes) = (FirmwareFiles.Of(arriving, folder.Root), new GuestNotes());
+        var files = FirmwareFiles.Of(arriving, folder.Root);
         var exchange = new FirmwareExchange(guest.Valid, arriving, files, Read(guest.Uuid), kept, notes);
         Open(guest, files, RunPhase.Arriving, exchange.KeepChangedFiles(), notes);
         return guest;

@@ -30,11 +30,12 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
             ? await ReadAsync($"{guest.Uuid}") : null;
 
     /// <summary>Like <see cref="FindAsync"/>, but also finds a guest that was renamed with <c>virsh domrename</c>.</summary>
-    public async Task<DomainXml?> FindUnderAnyNameAsync(RegisteredGuest guest)
-    {
-        var definitions = LibvirtFiles.In($"{folder.Root}/etc/libvirt/qemu", "*.xml");
-        return folder.HasLibvirt && definitions.Exists(domain => domain.Uuid == guest.Uuid) ? await ReadAsync($"{guest.Uuid}") : null;
-    }
+    public async Task<DomainXml?> FindUnderAnyNameAsync(RegisteredGuest guest) =>
+        folder.HasLibvirt && Definitions().Exists(domain => domain.Uuid == guest.Uuid) ? await ReadAsync($"{guest.Uuid}") : null;
+
+    /// <summary>A start leaves a definition on its host, which stays when the guest is unregistered or renamed on another one.</summary>
+    public static string LeftoverAdvice(DomainXml leftover) =>
+        $"If this host's definition is left from an earlier guest, run 'virsh undefine {leftover.Uuid} --keep-nvram --keep-tpm' here";
 
     /// <returns>The portable XML with which the guest runs on this host; null if it does not.</returns>
     public async Task<DomainXml?> RunningAsync(DomainXml guest)
@@ -55,6 +56,11 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     {
         RequireLibvirt();
         var local = await FindAsync(guest);
+        if (local is null && Definitions().Find(other => other.Name == guest.Name || other.Uuid == guest.Uuid) is { } clash)
+        {
+            throw Refusal.Conflict($"libvirt on this host has another definition with the name or the UUID of guest '{guest.Name}': "
+                + $"'{clash.Name}' with {clash.Uuid}. {LeftoverAdvice(clash)}.");
+        }
         var edited = keepsEdits ? await EditedAsync(guest, local) : null;
         if (edited is null && local?.Disks.FirstOrDefault(IsCovered) is { } covered)
         {
@@ -81,6 +87,16 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         checks.TryRemove(guest.Uuid, out _);
     }
 
+    /// <summary>H12: a migration can replace this host's definition. Its hook cannot ask libvirt, so the last check decides.</summary>
+    public void KeepEdits(RegisteredGuest guest, GuestNotes notes)
+    {
+        if (checks.GetValueOrDefault(guest.Uuid).IsEdited && LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name)) is { } edited)
+        {
+            notes.Warnings.Add($"this host's definition of guest '{guest.Name}' has unsaved edits, which the migration may replace. "
+                + $"It is kept in {kept.Keep(edited, FirmwareState.Empty)}");
+        }
+    }
+
     /// <summary>Calls libvirt only if its file has changed.</summary>
     public async Task<bool> IsEditedAsync(RegisteredGuest guest)
     {
@@ -91,6 +107,8 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         }
         return last.IsEdited;
     }
+
+    List<DomainXml> Definitions() => LibvirtFiles.In($"{folder.Root}/etc/libvirt/qemu", "*.xml");
 
     static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DomainDisks.EndsWithUuid(top.Path)
         && disk.Layers.Any(layer => DomainDisks.EndsWithUuid(layer.Path));

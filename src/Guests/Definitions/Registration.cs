@@ -16,7 +16,8 @@ sealed class Registration(
         if (found?.Guest is { } other && (other.Name, other.Uuid) != (domain.Name, domain.Uuid))
         {
             throw Refusal.Conflict($"the pool has the guest '{other.Name}' with UUID {other.Uuid}, and this one is '{domain.Name}' with "
-                + $"{domain.Uuid}. Choose another name and UUID, or run 'spm guest unregister {Shell.Word(other.Name)}' first.");
+                + $"{domain.Uuid}. {LocalDefinitions.LeftoverAdvice(domain)}. Otherwise choose another name and UUID, or run "
+                + $"'spm guest unregister {Shell.Word(other.Name)}' first.");
         }
         if (found?.Node is { } owner)
         {
@@ -25,6 +26,7 @@ sealed class Registration(
         var stored = found?.Own is { Record: not null } known ? known.Definition : null;
         var portable = await sources.MakePortableAsync(domain, stored);
         var notes = new GuestNotes();
+        await (stored is null ? Task.CompletedTask : WarnOfUnknownPathsAsync(domain, portable, notes));
         await gate.CheckAsync(portable, isFromLibvirt: step.Xml is null, notes);
         if (stored is null && await HomeOfAsync(portable) is { } home && found is null && !step.Direct)
         {
@@ -121,6 +123,20 @@ sealed class Registration(
             guest = await runs.ChangeDisksAsync(guest, held => held.Union([id]));
         }
         return guest;
+    }
+
+    /// <summary>A path that a merge or move has made invalid cannot be told from a mistyped one.</summary>
+    async Task WarnOfUnknownPathsAsync(DomainXml domain, DomainXml portable, GuestNotes notes)
+    {
+        var found = await sources.ResolveAsync(domain);
+        foreach (var (given, stays) in domain.Disks.Zip(portable.Disks).Where(pair => !found.ContainsKey(pair.First.Target)))
+        {
+            if (PortableXml.ImageOf(stays) != PortableXml.ImageOf(given))
+            {
+                notes.Warnings.Add($"{given.Target} names a disk that is in no domain of this host, so it remains the registered disk "
+                    + $"'{PortableXml.AliasOf(stays)}' with its former options");
+            }
+        }
     }
 
     async Task TryDefineAsync(RegisteredGuest guest, GuestNotes notes)
