@@ -30,6 +30,8 @@ public static class SourceHeader
         : await PartitionTable.EndAsync(area) > area.SizeBytes ? "it is shorter than its partition table requires. Get the file again"
         : null;
 
+    public static async ValueTask<bool> IsPartitionedAsync(IImageArea area) => await PartitionTable.EndAsync(area) > 0;
+
     static async ValueTask<SourceCheck> ReadDeclaredAsync(IImageArea area, DiskFormat format) => format switch
     {
         DiskFormat.Raw => await ReadRawAsync(area),

@@ -85,7 +85,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         {
             throw Refusal.Invalid($"{name} contains an OVF descriptor. Import an OVA, or the extracted .ovf file, with --format ova.");
         }
-        var matching = files.Where((file, at) => wanted is null ? files.Count == 1 || !Companion().IsMatch(file.Name)
+        var matching = files.Where((file, at) => wanted is null ? !Companion().IsMatch(file.Name)
             : wanted == file.Name || wanted == Path.GetFileName(file.Name) || wanted == $"{at + 1}").ToList();
         if (matching is not [var (only, _)] || files.Count == MaxEntries)
         {

@@ -25,6 +25,9 @@ sealed class ImageFetch(WorkflowContext context, string typed, string format, st
 
     public bool IsNeeded => address is not null || MayBeCompressed || typedChecksum is not null;
 
+    /// <summary>Valid after <see cref="RunAsync"/>.</summary>
+    public bool IsDecompressed => isDecompressed;
+
     /// <summary>Completes during <see cref="RunAsync"/> if the image can be read while it is unpacked; otherwise never.</summary>
     public Task<ArrivingImage> Arriving => arriving.Task;
 
@@ -87,7 +90,9 @@ sealed class ImageFetch(WorkflowContext context, string typed, string format, st
             {
                 await reading.VerifyAsync();
             }
-            return isCopied ? await UnpackAsync(reading, path, Task.CompletedTask) : path;
+            var content = isCopied ? await UnpackAsync(reading, path, Task.CompletedTask) : path;
+            isDecompressed |= reading.IsCompressed;
+            return content;
         });
     }
 

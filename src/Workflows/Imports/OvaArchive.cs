@@ -89,6 +89,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
     {
         var parts = PartsOf(disk);
         var (checksum, verifiedChunks) = (await ChecksumAsync(manifest, disk.Href), 0);
+        if (checksum is null && await ChecksumAsync(manifest, $"{disk.Href}.{parts.Count:d9}") is not null)
+        {
+            throw new InvalidDataException($"a chunk of its disk '{disk.File}' is missing");
+        }
         foreach (var (href, chunk) in checksum is null ? parts : [])
         {
             if (await ChecksumAsync(manifest, href) is { } ofChunk)

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Qemu;
@@ -10,10 +11,11 @@ namespace OvirtSpm.Workflows.Imports;
 /// <param name="sizeBytes">From <c>--size</c>, or 0.</param>
 /// <param name="checksum">From <c>--checksum</c>, or null.</param>
 /// <param name="wanted">From <c>--disk</c>: the member of an archive, or null.</param>
-sealed class StagedImage(WorkflowContext context, string typed, string format, long sizeBytes, string? checksum, string? wanted)
+sealed partial class StagedImage(WorkflowContext context, string typed, string format, long sizeBytes, string? checksum, string? wanted)
     : IDisposable
 {
     readonly ImageFetch fetch = new(context, typed, format, checksum, sizeBytes);
+    bool isExtracted;
 
     /// <summary>False for a local file that can be read as it is.</summary>
     public bool IsNeeded => fetch.IsNeeded || format == "ova";
@@ -53,6 +55,12 @@ sealed class StagedImage(WorkflowContext context, string typed, string format, l
             source.Dispose();
             throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
         }
+        if (format == "raw" && IsStillPacked() && source.Doubt is null && !await SourceHeader.IsPartitionedAsync(source.File))
+        {
+            source.Dispose();
+            throw Refusal.Damaged($"{name} is named like a packed file, but it is damaged, split, or packed in a way that is not "
+                + "supported. Unpack it first. If it is a raw disk, give the file another name.");
+        }
         WarnOf(context, source);
         // The increments of earlier releases are not marked in their headers.
         if (await BackupManifest.IsIncrementAsync(typed, source.File, stop))
@@ -68,6 +76,16 @@ sealed class StagedImage(WorkflowContext context, string typed, string format, l
 
     public void Dispose() => fetch.Dispose();
 
+    [GeneratedRegex(@"\.(zip|z\d\d|7z|tar(\.\w+)?|tgz|txz|tzst|tbz2?)$", RegexOptions.IgnoreCase)]
+    private static partial Regex ArchiveName();
+
+    [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)$", RegexOptions.IgnoreCase)]
+    private static partial Regex CompressedName();
+
+    /// <summary>Any bytes make a raw disk, so only the name can reveal a packed file whose signature is missing.</summary>
+    bool IsStillPacked() =>
+        !isExtracted && (ArchiveName().IsMatch(fetch.Name) || CompressedName().IsMatch(fetch.Name) && !fetch.IsDecompressed);
+
     /// <returns>The disk in an archive, or else the file itself.</returns>
     async Task<(string Path, DiskFormat Format)> ExtractAsync(string file, CancellationToken stop)
     {
@@ -77,6 +95,7 @@ sealed class StagedImage(WorkflowContext context, string typed, string format, l
             return wanted is null ? (file, Declared(format)) : throw Refusal.Invalid("--disk needs --format ova, or a zip or tar archive.");
         }
         var disk = fetch.Temporary("disk");
+        isExtracted = true;
         return (disk, await context.WithBarAsync("extracting", async progress =>
         {
             if (format == "ova")

@@ -4,7 +4,7 @@ using OvirtSpm.Workflows.Imports;
 
 namespace OvirtSpm.Workflows.Tests.Imports;
 
-/// <summary>Packages without a manifest, whose descriptor is all that can reveal a wrong disk.</summary>
+/// <summary>Packages in which no checksum reveals a wrong disk.</summary>
 public sealed class OvaArchiveTests : IDisposable
 {
     const string Namesakes = "href='sys/d.img'|href='data/d.img'";
@@ -16,6 +16,7 @@ public sealed class OvaArchiveTests : IDisposable
     [Theory]
     [InlineData("href='d.img' size='6'", "vm.ovf d.img", "has 5 of 6 bytes")]
     [InlineData("href='d.img' compression='gzip'", "vm.ovf d.img", "declared as compressed")]
+    [InlineData("href='d' chunkSize='11'", "vm.ovf vm.mf d.000000000", "a chunk of its disk")]
     [InlineData(Namesakes, "vm.ovf data/d.img", "is missing")]
     [InlineData("href='d.img'|href='data/d.img'", "vm.ovf data/d.img", "is missing")]
     [InlineData("href='d.img'", "vm.ovf a/d.img b/d.img", "is missing")]
@@ -44,7 +45,12 @@ public sealed class OvaArchiveTests : IDisposable
         {
             foreach (var name in members.Split(' '))
             {
-                var content = new MemoryStream(Encoding.UTF8.GetBytes(Path.GetExtension(name) == ".ovf" ? descriptor : name));
+                var content = new MemoryStream(Encoding.UTF8.GetBytes(Path.GetExtension(name) switch
+                {
+                    ".ovf" => descriptor,
+                    ".mf" => $"SHA1(d.000000000)= {new string('a', 40)}\nSHA1(d.000000001)= {new string('b', 40)}\n",
+                    _ => name,
+                }));
                 await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = content });
             }
         }

@@ -1,0 +1,39 @@
+using System.IO.Compression;
+using OvirtSpm.Workflows.Imports;
+
+namespace OvirtSpm.Workflows.Tests.Imports;
+
+public sealed class StagedImageTests : IDisposable
+{
+    readonly string root = Directory.CreateTempSubdirectory("spm-staged-").FullName;
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Theory]
+    [InlineData("disk.img.xz")]
+    [InlineData("disk.ZIP")]
+    [InlineData("disk.z01")]
+    [InlineData("disk.tar")]
+    [InlineData("disk.lzma")]
+    public async Task A_file_that_is_named_like_a_packed_one_is_not_taken_for_a_raw_disk(string name)
+    {
+        await File.WriteAllTextAsync($"{root}/{name}", "Not Found\n", TestContext.Current.CancellationToken);
+        Assert.Contains("is named like a packed file", await RefusalOfAsync(name), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_README_of_an_archive_is_not_taken_for_its_disk()
+    {
+        var folder = Directory.CreateDirectory($"{root}/files").FullName;
+        await File.WriteAllTextAsync($"{folder}/README", "notes", TestContext.Current.CancellationToken);
+        await ZipFile.CreateFromDirectoryAsync(folder, $"{root}/disk.zip", TestContext.Current.CancellationToken);
+
+        Assert.Contains("Select one with --disk", await RefusalOfAsync("disk.zip"), StringComparison.Ordinal);
+    }
+
+    async Task<string> RefusalOfAsync(string name)
+    {
+        using var image = new StagedImage(new TestCommand().Context, $"{root}/{name}", "raw", sizeBytes: 0, checksum: null, wanted: null);
+        return (await Assert.ThrowsAsync<Refusal>(() => image.OpenAsync(TestContext.Current.CancellationToken))).Message;
+    }
+}
