@@ -27,11 +27,7 @@ static class SettingsFile
         {
             throw Refusal.Invalid($"{path}: the configuration cannot be read: {bad.GetBaseException().Message}");
         }
-        if (file[Domain] is { } domain && file[nameof(NodeOptions.Lun)] is { } lun && domain != lun)
-        {
-            throw Refusal.Invalid(
-                $"{path}: 'domain' is '{domain}' and 'lun' is '{lun}', but they are two names for one setting. Keep only one of them.");
-        }
+        Dictionary<string, string> spellings = [];
         foreach (var section in file.GetChildren())
         {
             if (NameOf(section.Key, path) is not { } name)
@@ -39,9 +35,24 @@ static class SettingsFile
                 warn($"{path}: '{section.Key}' is not a node setting and is ignored");
                 continue;
             }
+            // The binder would drop a value of the wrong shape, and start the node without that setting.
+            var isList = name == nameof(NodeOptions.Devices);
+            if (!isList && section.GetChildren().Any())
+            {
+                throw Refusal.Invalid($"{path}: '{section.Key}' must be a single value, not a list or an object.");
+            }
+            if (!spellings.TryAdd(name, section.Key))
+            {
+                if (file[spellings[name]] is { } same && same == section.Value)
+                {
+                    continue;
+                }
+                throw Refusal.Invalid($"{path}: '{spellings[name]}' is '{file[spellings[name]]}' and '{section.Key}' is '{section.Value}', "
+                    + "but they are two names for one setting. Keep only one of them.");
+            }
             if (section.Value is { } value)
             {
-                yield return new(name, value);
+                yield return new(isList && value.Length > 0 ? $"{name}:0" : name, value);
             }
             foreach (var entry in section.AsEnumerable(makePathsRelative: true).Where(entry => entry.Value is not null))
             {

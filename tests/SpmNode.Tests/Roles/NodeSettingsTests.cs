@@ -56,6 +56,8 @@ public sealed class NodeSettingsTests
         {
             File.WriteAllText(file, """{ "domain": "/srv/b" }""");
             Assert.Equal("/srv/b", Read("--host-id 1", file).Lun);
+            File.WriteAllText(file, """{ "domain": "/dev/sdb", "lun": "/dev/sdb", "devices": "/dev/sdc" }""");
+            Assert.Equal(["/dev/sdc"], Read("--host-id 1", file).Devices);
             File.WriteAllText(file, """{ "domain": "/srv/b", "lun": "/dev/sdb" }""");
             Assert.Contains("two names for one setting",
                 Assert.Throws<Refusal>(() => Read("--host-id 1", file)).Message, StringComparison.Ordinal);
@@ -69,6 +71,8 @@ public sealed class NodeSettingsTests
     /// A node with a mistyped "watchdog" started without one.
     [Theory]
     [InlineData("""{ "watchdgo": "/dev/watchdog" }""", "Did you mean 'watchdog'?")]
+    [InlineData("""{ "watchdog": ["/dev/watchdog"] }""", "'watchdog' must be a single value")]
+    [InlineData("""{ "hostId": 1, "host-id": 2 }""", "two names for one setting")]
     [InlineData("""{ "nmae": "x" }""", "Did you mean 'name'?")]
     [InlineData("{\n \"name\": \"x\"\n \"state\": \"y\" }", "LineNumber: 2")]
     public void A_mistake_in_the_file_is_named(string text, string said)
