@@ -46,8 +46,17 @@ sealed partial class BackupCatalog
     /// <summary>All backups, grouped by disk, each disk's newest first.</summary>
     public IReadOnlyList<StoredBackup> All => backups;
 
-    /// <summary>The files whose manifest is missing or damaged, with the reason.</summary>
+    /// <summary>The files whose manifest is missing or damaged, and the folders that cannot be read, with the reason.</summary>
     public Dictionary<string, string> Unreadable { get; } = [];
+
+    /// <summary>Call this before choosing the newest backup.</summary>
+    public void RefuseDeniedFolders()
+    {
+        if (cache.Listing.Denied.Min is { } folder)
+        {
+            throw Refusal.Conflict($"{Unreadable[folder]} Run the command as its owner, or select a backup with --checkpoint.");
+        }
+    }
 
     /// <summary>The directory as it is now. What was verified is not read again.</summary>
     /// <param name="images">Reads only the backups of these images; null for all.</param>
@@ -178,6 +187,10 @@ sealed partial class BackupCatalog
                 + "and check that it is mounted.");
         }
         var files = cache.Listing.Files();
+        foreach (var folder in cache.Listing.Denied)
+        {
+            Unreadable[folder] = $"this user may not read {folder}, which may hold backups.";
+        }
         ArchiveFiles.AddRange(files.Where(file => file.EndsWith(GuestArchives.Suffix, StringComparison.Ordinal)));
         var endings = images?.Select(image => $"-{image.Split('-')[0]}").ToList();
         bool IsWanted(string file) => endings?.Exists(ending => Path.GetFileNameWithoutExtension(file.AsSpan()).EndsWith(ending)) ?? true;

@@ -9,8 +9,12 @@ sealed class BackupListing(string directory, TimeProvider clock)
     static readonly TimeSpan FineTick = TimeSpan.FromMilliseconds(20), CoarseTick = TimeSpan.FromSeconds(2);
 
     static readonly EnumerationOptions everything = new() { AttributesToSkip = 0 };
+    static readonly EnumerationOptions strict = new() { AttributesToSkip = 0, IgnoreInaccessible = false };
 
     readonly Dictionary<string, Contents> folders = [];
+
+    /// <summary>The folders that this user may not read, unless their names are of the kind that file systems and servers use.</summary>
+    public SortedSet<string> Denied { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The entries of the directory and of its checkpoints' folders.</summary>
     public List<(string Path, bool IsFolder)> Read()
@@ -27,10 +31,10 @@ sealed class BackupListing(string directory, TimeProvider clock)
     /// <summary>Call this after changing a folder. On an object store, a folder's time may never change.</summary>
     public void Forget(string folder) => folders.Remove(Path.GetFileName(folder));
 
-    static FileSystemEnumerable<(string Path, bool IsFolder)> Open(string folder) =>
-        new(folder, (ref entry) => (entry.ToSpecifiedFullPath(), entry.IsDirectory), everything);
+    static FileSystemEnumerable<(string Path, bool IsFolder)> Open(string folder, EnumerationOptions options) =>
+        new(folder, (ref entry) => (entry.ToSpecifiedFullPath(), entry.IsDirectory), options);
 
-    static List<(string Path, bool IsFolder)> List(string folder) => [.. Open(folder)];
+    static List<(string Path, bool IsFolder)> List(string folder) => [.. Open(folder, everything)];
 
     /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
     bool IsAlias(string folder) => new DirectoryInfo(folder).LinkTarget is not null
@@ -41,7 +45,7 @@ sealed class BackupListing(string directory, TimeProvider clock)
         try
         {
             // Opening the folder makes an NFS client fetch its current time of change.
-            using var opened = Open(folder).GetEnumerator();
+            using var opened = Open(folder, strict).GetEnumerator();
             var changed = Directory.GetLastWriteTimeUtc(folder);
             var known = folders.GetValueOrDefault(Path.GetFileName(folder));
             if (known?.Changed != changed)
@@ -60,6 +64,15 @@ sealed class BackupListing(string directory, TimeProvider clock)
         catch (DirectoryNotFoundException)
         {
             // Another host has pruned the folder.
+            return [];
+        }
+        catch (UnauthorizedAccessException)
+        {
+            if (Path.GetFileName(folder) is [var first, ..] and not ("lost+found" or "System Volume Information")
+                && char.IsLetterOrDigit(first))
+            {
+                Denied.Add(folder);
+            }
             return [];
         }
     }

@@ -80,6 +80,10 @@ static class BackupSet
     {
         var directory = catalog.Location;
         var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
+        if (checkpoint is null)
+        {
+            catalog.RefuseDeniedFolders();
+        }
         var ofDisk = catalog.Named(disk);
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
         if (found.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)

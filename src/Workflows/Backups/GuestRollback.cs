@@ -24,6 +24,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             ?? throw Refusal.NotFound($"the pool has no guest '{name}' with UUID {uuid}. If libvirt has it, run "
                 + $"'spm guest register {Shell.Word(name)}' first; otherwise omit --in-place.");
         await source.VerifyAsync();
+        RefuseArchiveOfTwin(guest);
         List<string> kept = [];
         if (guest.State == DefinitionReply.Moving)
         {
@@ -32,7 +33,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         // Verifying may have taken hours.
         silent = await ReadDomainsAsync(url);
-        var steps = archive.Disks.Select(disk => (Disk: disk, Plan: PlanOf(disk, silent))).ToList();
+        var steps = archive.Disks.Select(disk => (Disk: disk, Plan: PlanOf(disk, silent, guest))).ToList();
         await RefuseSharedDisksAsync(steps.Select(step => step.Plan).OfType<RestorePlan.Replace>());
         await RequireSpaceAsync(steps, url);
         if (key is null)
@@ -89,14 +90,37 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
     }
 
-    RestorePlan? PlanOf(ArchivedDisk disk, string? silent)
+    RestorePlan? PlanOf(ArchivedDisk disk, string? silent, DefinitionReply guest)
     {
         if (Completed(disk) is not null)
         {
             return null;
         }
         var isReadOnly = PortableXml.WritableDisks(archive.Definition).All(one => one.Target != disk.Target);
-        return RollbackPlan.For(source.ManifestOf(disk)!, isReadOnly, domains, silent);
+        var backup = source.ManifestOf(disk)!;
+        return RollbackPlan.For(isReadOnly ? backup : WithSuccessor(backup, guest), isReadOnly, domains, silent);
+    }
+
+    /// <summary>A restored guest has new disks under the former names. Such a disk takes the content of the one that is gone.</summary>
+    BackupManifest WithSuccessor(BackupManifest backup, DefinitionReply guest)
+    {
+        var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
+        var successor = tops.Find(top => top.Alias is not null && top.Alias == backup.Alias && guest.Disks.Contains(top.Disk ?? top.Image)
+            && !archive.Disks.Any(disk => source.ManifestOf(disk)!.IsOf(top)));
+        return successor is null || tops.Exists(backup.IsOf) ? backup : backup with { Image = successor.Image, Disk = successor.Disk };
+    }
+
+    /// <summary>A test of the backup in another pool has the guest's UUID too, and may write its backups to the same directory.</summary>
+    void RefuseArchiveOfTwin(DefinitionReply guest)
+    {
+        bool IsForeign(BackupManifest backup) => backup.Domain is not null && !guest.Disks.Contains(backup.Disk ?? backup.Image)
+            && !domains.Exists(domain => domain.Domain.Domain == backup.Domain);
+
+        if (source.IsNewest && archive.Disks is [_, ..] && archive.Disks.All(disk => IsForeign(source.ManifestOf(disk)!)))
+        {
+            throw Refusal.Conflict($"the newest backup of guest '{name}' has none of its disks, and is from a domain that is not attached, "
+                + "so it may be that of a copy in another pool. Select a backup with --checkpoint.");
+        }
     }
 
     VolumeReply? Completed(ArchivedDisk disk) => domains.SelectMany(domain => domain.Volumes).FirstOrDefault(volume =>

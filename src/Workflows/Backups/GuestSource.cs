@@ -12,6 +12,9 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 {
     public GuestArchive Archive => archive;
 
+    /// <summary>The user has named no checkpoint.</summary>
+    public bool IsNewest { get; private init; }
+
     /// <param name="place">A backup directory, or the folder of one of its checkpoints.</param>
     /// <inheritdoc cref="GuestArchives.Find"/>
     public static GuestSource Find(WorkflowContext context, string place, string guest, string? checkpoint)
@@ -23,9 +26,13 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             (path, checkpoint) = (parent, checkpoint ?? Path.GetFileName(path));
         }
         var catalog = new BackupCatalog(path, PlainFile.OpenImage);
+        if (checkpoint is null)
+        {
+            catalog.RefuseDeniedFolders();
+        }
         var (stored, archive) = GuestArchives.Find(catalog, guest, checkpoint);
         context.Note($"restoring {stored.File}");
-        return new GuestSource(context, catalog, stored, archive);
+        return new GuestSource(context, catalog, stored, archive) { IsNewest = checkpoint is null };
     }
 
     /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>

@@ -13,21 +13,22 @@ abstract record RestorePlan
     public static RestorePlan For(
         BackupManifest backup, string? alias, bool inPlace, RestoreTarget? chosen, IReadOnlyList<RestoreTarget> others, string? silent)
     {
+        List<VolumeReply> volumes = [.. chosen?.Volumes ?? [], .. others.SelectMany(domain => domain.Volumes)];
+        if (inPlace && alias is null && backup.Alias is { } name && volumes.FindAll(one => one.Alias == name) is [_, ..] namesakes
+            && !namesakes.Exists(backup.IsOf))
+        {
+            throw Refusal.Conflict($"the disk that is now named '{name}' is not the one that was backed up. "
+                + $"Name the disk to replace with --alias, for example --alias {Shell.Word(name)}.");
+        }
         if (inPlace && FindDisk(backup, alias, chosen is null ? others : [chosen]) is { } found)
         {
             return found;
         }
-        List<VolumeReply> volumes = [.. chosen?.Volumes ?? [], .. others.SelectMany(domain => domain.Volumes)];
         var obstacle = ObstacleToId(backup, volumes, silent);
         if (inPlace && obstacle is not null)
         {
             throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
                 + "Name the disk to replace with --alias and --domain, or omit --in-place.");
-        }
-        if (inPlace && alias is null && backup.Alias is { } name && volumes.Exists(one => one.Alias == name))
-        {
-            throw Refusal.Conflict($"the disk that is now named '{name}' is not the one that was backed up. "
-                + $"To replace its content all the same, add --alias {Shell.Word(name)}.");
         }
         if (alias is not null)
         {

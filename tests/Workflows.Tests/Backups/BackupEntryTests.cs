@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Workflows.Backups;
 
@@ -28,6 +29,26 @@ public sealed class BackupEntryTests : IDisposable
 
         Assert.Empty(Catalog().All);
         Assert.Single(Catalog().Unreadable);
+    }
+
+    [Fact]
+    public void A_folder_that_the_user_may_not_read_keeps_an_older_backup_from_passing_as_the_newest()
+    {
+        Write($"{Backups}/monday");
+        string[] denied = [$"{Backups}/tuesday", $"{Backups}/lost+found"];
+        Array.ForEach(denied, folder => Directory.CreateDirectory(folder, UnixFileMode.None));
+        Tool.Run("chmod", "-R", "a+rX", $"{Backups}/monday");
+        Tool.Run("chmod", "a+rx", root, Backups);
+
+        // Root may read everything. This changes only the thread's user, and has no effect for others.
+        var former = setfsuid(65534);
+        var catalog = Catalog();
+        _ = setfsuid(former);
+        Array.ForEach(denied, Directory.Delete);
+
+        Assert.Equal(denied[0], Assert.Single(catalog.Unreadable).Key);
+        Assert.Throws<Refusal>(() => BackupSet.ChainIn(catalog, "db", null, default));
+        Assert.Single(BackupSet.ChainIn(catalog, "db", "monday", default));
     }
 
     [Fact]
@@ -80,6 +101,9 @@ public sealed class BackupEntryTests : IDisposable
         using var earlier = new FileStream($"{Backups}/.locks/{Image}", FileMode.Open, FileAccess.ReadWrite, FileShare.None);
         Assert.Equal(RefusalCode.Conflict, Assert.Throws<Refusal>(() => BackupDirectory.Lock(Backups, Image)).Code);
     }
+
+    [DllImport("libc")]
+    static extern int setfsuid(int user);
 
     static void Write(string folder, string? since = null)
     {

@@ -1,3 +1,5 @@
+using OvirtSpm.Workflows.Backups;
+
 namespace OvirtSpm.Workflows.Tests.Backups;
 
 /// <summary>The guest 'vm' has a disk in each of two domains. It had written 1 at the backup 'mon', and has written 2 since.</summary>
@@ -36,6 +38,33 @@ public sealed class GuestRestoreTests : IAsyncLifetime
 
         Assert.Equal(RefusalCode.NoSpace, refused.Code);
         Assert.DoesNotContain("POST /v1/uploads", command.Sent);
+        Assert.Null(guest.Rollback);
+    }
+
+    [Fact]
+    public async Task A_restored_guest_is_rolled_back_on_the_disks_that_have_the_names_now()
+    {
+        await world.BackUpAsync(world.Nightly("tue"));
+        await world.DeleteAsync(guest);
+        var restored = await world.RestoreAsync("vm", copy: null);
+
+        var rolledBack = await world.RollBackAsync("vm", "mon");
+
+        Assert.Equal(restored.Disks, rolledBack.Disks);
+        await world.AssertReadsAsync("vm", 1, 1, 1);
+    }
+
+    [Fact]
+    public async Task The_newest_backup_is_not_used_in_place_if_it_may_be_that_of_a_copy_in_another_pool()
+    {
+        foreach (var backup in world.Catalog.All)
+        {
+            var path = BackupManifest.PathOf(backup.File);
+            File.Delete(path);
+            (backup.Manifest with { Domain = $"{Guid.AllBitsSet}", Disk = $"{Guid.NewGuid()}" }).Write(path);
+        }
+
+        Assert.Contains("--checkpoint", (await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"))).Message);
         Assert.Null(guest.Rollback);
     }
 

@@ -15,6 +15,7 @@ public sealed class RestorePlanTests
     [InlineData("only a branch", null, false, "recreate as db")]
     [InlineData("name taken", null, false, "recreate as ")]
     [InlineData("name taken", null, true, "Conflict")]
+    [InlineData("renamed and name taken", null, true, "Conflict")]
     [InlineData("name taken", "db", false, "Conflict")]
     [InlineData("name taken", "db", true, "replace 00000066")]
     [InlineData("exists", null, false, "new disk: 'db' has the original's image UUID")]
@@ -75,6 +76,7 @@ public sealed class RestorePlanTests
         "only snapshots" => Target(db with { Alias = "db@monday", Part = VolumePart.Retired }),
         "only a branch" => Target(Disk(2, "trial") with { Image = db.Image }),
         "has a branch" => Target(db, Disk(2, "trial") with { Image = db.Image }),
+        "renamed and name taken" => Target(db with { Alias = "broken" }, Disk(2, "db")),
         "name taken" => Target(Disk(2, "db")),
         "two of the name" => Target(db, Disk(2, "db")),
         _ => Target(),
