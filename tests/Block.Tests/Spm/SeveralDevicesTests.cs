@@ -205,15 +205,15 @@ public sealed class SeveralDevicesTests
         second.Reads = hangs ? read.Task : Task.FromException(new IOException("no path"));
         var polling = watch.PollAsync();
         clock.Pass(TimeSpan.FromMinutes(1));
-        Assert.True(SpinWait.SpinUntil(() => watch.Warnings.Any(), Hang.Limit));
+        await polling;
 
         Assert.Contains("cannot be read", Assert.Single(watch.Warnings).Text, StringComparison.Ordinal);
         Assert.DoesNotContain(added.PvUuid, term.Domain.Devices.Working);
+        Assert.NotEmpty(directory.GetFiles("*", SearchOption.AllDirectories));
         Assert.Equal(0, (await term.CreateAsync("during", 2)).Segments[0].Areas[0].PvIndex);
 
         second.Reads = Task.CompletedTask;
         read.SetResult();
-        await polling;
         await watch.PollAsync();
 
         Assert.Empty(watch.Warnings);

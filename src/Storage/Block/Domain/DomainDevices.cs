@@ -24,8 +24,7 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 
     public IEnumerable<PhysicalVolume> Failing() => latest().PhysicalVolumes.Where(pv => Sees(pv) && !CanAllocateOn(pv));
 
-    /// <summary>The first device is exempt: while it fails, nothing can be committed.</summary>
-    public void SetFailing(PhysicalVolume pv, bool fails) => failing[pv.Uuid] = fails && pv.Uuid != first;
+    public void SetFailing(PhysicalVolume pv, bool fails) => failing[pv.Uuid] = fails;
 
     public bool CanAllocateOn(PhysicalVolume pv) => Sees(pv) && !failing.GetValueOrDefault(pv.Uuid);
 

@@ -1,5 +1,5 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.LvmMetadata;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.Storage.Block.Repair;
 
@@ -16,6 +16,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     /// <summary>An archive contains every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
     static readonly TimeSpan IntervalPerVolume = TimeSpan.FromMilliseconds(30);
 
+    readonly ConcurrentDictionary<LvmUuid, Task<PvLabel?>> reads = [];
     volatile WarningReply[] labelWarnings = [], archiveWarnings = [];
     MetadataArchive? last;
     long archivedAt;
@@ -53,7 +54,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         try
         {
             labelWarnings = LogNew(labelWarnings, await CheckLabelsAsync());
-            await (Devices?.CheckSizesAsync() ?? Task.CompletedTask);
+            await (Devices is null ? Task.CompletedTask : CheckDevicesAsync(Devices));
             var rereadAll = rereadAt is not { } then || clock.GetElapsedTime(then) >= SlotInterval;
             if ((rereadAll || clock.GetElapsedTime(archivedAt) >= IntervalPerVolume * (last?.Slots.Count ?? 0))
                 && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
@@ -71,32 +72,46 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         }
     }
 
-    async Task<WarningReply[]> CheckLabelsAsync()
+    /// <summary>A device that hangs has not returned as a new one, and opening it again would hang too.</summary>
+    Task CheckDevicesAsync(DeviceWatch devices)
     {
-        List<WarningReply> warnings = [];
-        foreach (var pv in domain.Latest.PhysicalVolumes)
+        var failing = domain.Devices.Failing().ToList();
+        if (failing is [])
         {
-            if ((pv.Index == 0 ? domain.Lun.Metadata : domain.Lun.Others.Metadata(pv.Uuid)) is { } device
-                && (await ProbeAsync(pv, device))?.PvUuid != pv.Uuid)
-            {
-                warnings.Add(new(WarningReply.Bad, $"the LVM label of {device.Name} has been erased or overwritten: a node that restarts "
-                    + $"cannot open the device. Run 'spm domain repair --domain {Shell.Word(domain.Path)}"
-                    + $"{(pv.Index == 0 ? "" : $" --device {Shell.Word(device.Name)}")}'"));
-            }
+            return devices.CheckSizesAsync();
         }
-        return [.. warnings];
+        return failing.TrueForAll(pv => reads[pv.Uuid].IsFaulted) ? devices.CheckFailureAsync() : Task.CompletedTask;
     }
 
-    /// <summary>Reads a label. While that fails or hangs, the device gets no allocations, which would pause further guests.</summary>
-    async Task<PvLabel?> ProbeAsync(PhysicalVolume pv, IPvArea device)
+    /// <summary>Reads all labels at once, so that a device that fails or hangs hides no other.</summary>
+    async Task<WarningReply[]> CheckLabelsAsync() =>
+        [.. (await Task.WhenAll(domain.Latest.PhysicalVolumes.Select(CheckLabelAsync))).OfType<WarningReply>()];
+
+    /// <summary>While its label cannot be read, a device gets no allocations, which would pause further guests.</summary>
+    async Task<WarningReply?> CheckLabelAsync(PhysicalVolume pv)
     {
-        var reading = NewPhysicalVolume.ReadLabelAsync(device).AsTask();
-        await ((Task)reading).WaitAsync(2 * domain.Timing.IoTimeout, clock).ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        domain.Devices.SetFailing(pv, !reading.IsCompletedSuccessfully);
-        var label = await reading;
-        domain.Devices.SetFailing(pv, fails: false);
-        return label;
+        if ((pv.Index == 0 ? domain.Lun.Metadata : domain.Lun.Others.Metadata(pv.Uuid)) is not { } device)
+        {
+            return null;
+        }
+        // A device that hangs gets no further read.
+        var reading = reads.AddOrUpdate(pv.Uuid, _ => Read(), (_, last) => last.IsCompleted ? Read() : last);
+        try
+        {
+            var label = await (pv.Index == 0 ? reading : reading.WaitAsync(2 * domain.Timing.IoTimeout, clock));
+            domain.Devices.SetFailing(pv, fails: false);
+            return label?.PvUuid == pv.Uuid ? null
+                : new(WarningReply.Bad, $"the LVM label of {device.Name} has been erased or overwritten: a node that restarts "
+                    + $"cannot open the device. Run 'spm domain repair --domain {Shell.Word(domain.Path)}"
+                    + $"{(pv.Index == 0 ? "" : $" --device {Shell.Word(device.Name)}")}'");
+        }
+        catch (Exception failed) when (pv.Index > 0 && failed is IOException or TimeoutException)
+        {
+            domain.Devices.SetFailing(pv, fails: true);
+            return null;
+        }
+
+        Task<PvLabel?> Read() => NewPhysicalVolume.ReadLabelAsync(device).AsTask();
     }
 
     WarningReply[] Archive(DomainView view)
