@@ -14,6 +14,9 @@ interface IServedVolume : IAsyncDisposable
 {
     string SocketPath { get; }
 
+    /// <summary>Whether writes that waited for space were given up within the last few seconds.</summary>
+    bool HasJustDroppedWrites => false;
+
     /// <summary>Whether the path refers to this volume's socket or device.</summary>
     bool IsAt(string path) => path == SocketPath;
 

@@ -69,6 +69,8 @@ public sealed partial class GuestWatch
 
     private void ApplyError(GuestEvent.IoError error)
     {
+        if (!error.IsNoSpace && PauseCauses.DeviceOf(error, lastPoll) is { } failed && VolumeUnder(failed.NodeName) is { } volume)
+            error = error with { IsNoSpace = requests.HasJustDroppedWrites(volume) };
         // The disk may have been hotplugged since the last poll.
         if (causes.Report(error, lastPoll) is not { } device || error.IsNoSpace && !disks.NoSpace(device.NodeName, error.Timestamp))
             Poll();

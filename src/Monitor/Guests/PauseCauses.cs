@@ -104,13 +104,17 @@ internal sealed class PauseCauses
             inferred.Add((device.Name, FaultKind.NoSpace));
     }
 
-    private DeviceStatus? Place(GuestEvent.IoError error, BlockState polled)
+    public static DeviceStatus? DeviceOf(GuestEvent.IoError error, BlockState? polled)
     {
-        if (error.Source.Length == 0)
+        if (polled is null || error.Source.Length == 0)
             return null;
         var bottom = BlockState.Bottom(polled.Below, error.Source);
-        var device = polled.Devices.FirstOrDefault(one => (one.Alias ?? BlockState.Bottom(polled.Below, one.NodeName)) == bottom);
-        if (device is null)
+        return polled.Devices.FirstOrDefault(one => (one.Alias ?? BlockState.Bottom(polled.Below, one.NodeName)) == bottom);
+    }
+
+    private DeviceStatus? Place(GuestEvent.IoError error, BlockState polled)
+    {
+        if (DeviceOf(error, polled) is not { } device)
             return null;
         reported.Add((device.Name, error.IsNoSpace ? FaultKind.NoSpace : FaultKind.Failed));
         lastOk.Remove(device.Name);

@@ -15,6 +15,9 @@ public interface IExtendRequests
 
     /// <summary>Whether the file system or thin pool under volumes that grow by themselves is full. False for any other storage.</summary>
     ValueTask<bool> IsStorageFullAsync(CancellationToken stop) => new(false);
+
+    /// <summary>R15: whether this host has just given up writes that waited for space. Without a reserve, they fail with EIO.</summary>
+    bool HasJustDroppedWrites(VolumeKey volume) => false;
 }
 
 public abstract record ExtendAnswer

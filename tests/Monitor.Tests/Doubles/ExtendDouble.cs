@@ -16,6 +16,8 @@ internal sealed class ExtendDouble : IExtendRequests
     /// <summary>The volumes are files, and their file system is full.</summary>
     public bool IsStorageFull { get; set; }
 
+    public bool HasDropped { get; set; }
+
     public bool Hold { get; set; }
 
     public string? Refusal { get; set; }
@@ -24,6 +26,8 @@ internal sealed class ExtendDouble : IExtendRequests
 
     /// <summary>Told when a volume is larger, before the answer goes out: the device grows first.</summary>
     public Action<VolumeKey, long> Grown { get; set; } = (_, _) => { };
+
+    public bool HasJustDroppedWrites(VolumeKey volume) => HasDropped;
 
     public ValueTask<ExtendAnswer> AskAsync(VolumeKey volume, long absoluteBytes, CancellationToken stop)
     {

@@ -111,6 +111,19 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     }
 
     [Fact]
+    public void R15_a_held_write_that_the_node_has_failed_is_a_lack_of_space_whatever_its_error()
+    {
+        watch.Use(new PausePolicy(ResumeBehavior.LeavePaused, TimeSpan.Zero));
+        spm.HasDropped = true;
+
+        guest.IoError(disk, nospace: false);
+        Pass(5);
+
+        Assert.Contains("cont", guest.Acts);
+        Assert.Empty(storage.Asked);
+    }
+
+    [Fact]
     public void To_be_killed_it_goes_on_when_the_storage_is_back_in_time()
     {
         watch.Use(Kill);

@@ -167,6 +167,8 @@ sealed class VolumeGrowth(
         return reply is not null ? new ExtendAnswer.Extended(Writable(volume.Volume, reply)) : new ExtendAnswer.Refused(refusal!.Message);
     }
 
+    public bool HasJustDroppedWrites(VolumeKey volume) => volumes.Find(volume.Volume)?.Served.HasJustDroppedWrites == true;
+
     public ValueTask<VolumeSizes?> SizesAsync(VolumeKey volume, CancellationToken stop) =>
         new(volume.Domain == domain.Uuid && volumes.Find(volume.Volume) is { } there
             ? new VolumeSizes(there.Export.AllocatedBytes, there.Export.SizeBytes, NominalBytes: WritableAtNominal(there))

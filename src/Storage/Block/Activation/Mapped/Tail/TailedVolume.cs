@@ -21,6 +21,9 @@ internal sealed partial class TailedVolume : IMappedVolume
     /// </summary>
     private static readonly TimeSpan FailStraysFor = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long it may take QEMU to report the writes that a drop has failed.</summary>
+    private static readonly TimeSpan DropIsReportedWithin = TimeSpan.FromSeconds(5);
+
     private readonly IDeviceMapper _mapper;
     private readonly MappedVolume _volume;
     private readonly TailStack _stack;
@@ -32,7 +35,7 @@ internal sealed partial class TailedVolume : IMappedVolume
     private volatile Task _stepping;
     private long? _reshapingSince, _waitingSince, _writingSince, _straySince;
     private bool _isAsking, _poolFull;
-    private long _heldAgain;
+    private long _heldAgain, _droppedAt = long.MinValue;
     private InFlight _waiting;
     private volatile bool _closed;
     private string _lastWarning = "";
@@ -113,6 +116,9 @@ internal sealed partial class TailedVolume : IMappedVolume
     }
 
     public bool IsAt(string path) => path == SocketPath || path == _volume.SocketPath;
+
+    public bool HasJustDroppedWrites =>
+        Volatile.Read(ref _droppedAt) is not long.MinValue and var at && _clock.GetElapsedTime(at) < DropIsReportedWithin;
 
     public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
         MappedVolume.UsersAsync(_mapper, TailLayers.GuestOf(_volume.Identity).Uuid, timeout, _clock);
@@ -263,6 +269,7 @@ internal sealed partial class TailedVolume : IMappedVolume
                 _options.Log.Error($"volume {_volume.Identity.Volume}: "
                     + $"{(_poolFull ? "the pool is full" : $"no space was allocated within {state.WaitedFor.TotalSeconds:0.#} s")}; "
                     + "guest writes past the end fail");
+                Volatile.Write(ref _droppedAt, _clock.GetTimestamp());
                 _stack.Drop();
                 Ended(_poolFull ? "full" : "limit");
                 break;
