@@ -83,7 +83,15 @@ static class DefinitionOperations
         return name;
     }
 
-    static void Unregister(Operator user, string name) => user.Finish($"guest unregister {name}", () => Definitions(user, name) is []);
+    /// <summary>libvirt keeps the guest as an ordinary domain, which would go on using its disk.</summary>
+    static void Unregister(Operator user, string name)
+    {
+        user.Finish($"guest unregister {name}", () => Definitions(user, name) is []);
+        foreach (var host in user.Pool.Hosts)
+        {
+            Retry.Run($"undefine {name} on {host}", () => host.Libvirt?.Undefine(name));
+        }
+    }
 
     static List<JsonNode> Definitions(Operator user, string name) => [.. new[] { Pool.Main, Pool.Spare }
         .SelectMany(domain => user.Pool.Get(domain, "definitions").Items()).Where(guest => guest.Text("name") == name)];
