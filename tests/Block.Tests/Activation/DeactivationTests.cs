@@ -1,6 +1,8 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Node.Hosting;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Activation;
@@ -57,8 +59,36 @@ public sealed class DeactivationTests
         }
 
         // A guest that has lost its whole chain gets it back, because the top has not changed.
+        await host.Activator.ActivateAsync($"{top}", readOnly: false);
+        await host.Activator.DeactivateAsync(top);
         host.Outlived[$"{top}"] = ["process 4711 (qemu)"];
         await chains.ActivateAsync($"{top}", readOnly: false);
+    }
+
+    [Theory]
+    [InlineData("nothing")]
+    [InlineData("reduced")]
+    [InlineData("created again")]
+    public async Task R10_an_exclusive_volume_returns_to_its_guest_only_with_the_same_extents(string change)
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var volume = await term.CreateAsync("raw", bytes: 256 << 20);
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var view = await LunReader.ViewAsync(host.Domain);
+        await WriteStamp.RenewAsync(host.Domain, view, view.Find($"{volume}"), host.Membership, TimeProvider.System, exclusive: true);
+        if (change == "reduced")
+        {
+            await term.Work.ReduceAsync(term.Work.Find($"{volume}"), 128 << 20);
+        }
+        if (change == "created again")
+        {
+            await term.Work.DeleteAsync(term.Work.Find($"{volume}"));
+            await term.Creation.CreateAsync(TestTerm.Request(volume, "raw", 256 << 20));
+        }
+
+        view = await LunReader.ViewAsync(host.Domain);
+
+        Assert.Equal(change == "nothing", await WriteStamp.IsLastWriterAsync(host.Domain, view, view.Find($"{volume}"), hostId: 2));
     }
 
     [Theory]

@@ -81,7 +81,7 @@ sealed class AccessModes(
                 throw Refusal.Unavailable(refused.Message);
             }
             await leases.LeaseForAsync(volume, there.Slot, readOnly: false, exclusive: false);
-            await WriteStamp.RenewAsync(domain, there.Slot, membership, clock);
+            await WriteStamp.RenewAsync(domain, view, volume, membership, clock);
             return view;
         }
         catch

@@ -152,13 +152,13 @@ sealed class VolumeActivator
             }
             if (!readOnly || incoming)
             {
-                await RefuseOutdatedUsersAsync(now, slot);
+                await RefuseOutdatedUsersAsync(view, now);
             }
             // Acquire the lease after writing the entry, because only the entry keeps the slot and its lease from being reused.
             lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
-                await WriteStamp.RenewAsync(domain, slot, membership, clock, now.Slot!.Generation);
+                await WriteStamp.RenewAsync(domain, view, now, membership, clock, exclusive);
                 await maps.SetAsync(slot, ActivationMode.ReadWrite, generation);
             }
             if (!membership.IsValid)
@@ -192,10 +192,10 @@ sealed class VolumeActivator
     }
 
     /// <summary>R10: a QEMU that has lost the volume reconnects to the new socket, and writes with the tables that it has cached.</summary>
-    async Task RefuseOutdatedUsersAsync(VolumeInfo volume, int slot)
+    async Task RefuseOutdatedUsersAsync(DomainView view, VolumeInfo volume)
     {
         if (Exporter.FormerUsers(volume.Uuid) is [_, ..] programs
-            && !await WriteStamp.IsLastWriterAsync(domain, slot, maps.HostId, volume.Slot!.Generation))
+            && !await WriteStamp.IsLastWriterAsync(domain, view, volume, maps.HostId))
         {
             throw Taken(volume, programs);
         }
