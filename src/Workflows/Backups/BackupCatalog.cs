@@ -49,6 +49,11 @@ sealed partial class BackupCatalog
     /// <summary>The files whose manifest is missing or damaged, and the folders that cannot be read, with the reason.</summary>
     public Dictionary<string, string> Unreadable { get; } = [];
 
+    /// <summary>Whether a later backup that cannot be read may be a manual increment of this one.</summary>
+    public bool MayBeBaseOfUnreadable(StoredBackup backup) => Unreadable.Keys.Any(path =>
+        (cache.Listing.Denied.Contains(path) || IsOf(path, backup.Manifest.Image))
+        && File.GetLastWriteTimeUtc(path) >= File.GetLastWriteTimeUtc(backup.File));
+
     /// <summary>Call this before choosing the newest backup.</summary>
     public void RefuseDeniedFolders()
     {
@@ -189,7 +194,7 @@ sealed partial class BackupCatalog
         var files = cache.Listing.Files();
         foreach (var folder in cache.Listing.Denied)
         {
-            Unreadable[folder] = $"this user may not read {folder}, which may hold backups.";
+            Unreadable[folder] = $"{folder} may hold backups, but this user may not read it, or it is a broken link.";
         }
         ArchiveFiles.AddRange(files.Where(file => file.EndsWith(GuestArchives.Suffix, StringComparison.Ordinal)));
         var endings = images?.Select(image => $"-{image.Split('-')[0]}").ToList();

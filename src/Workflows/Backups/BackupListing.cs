@@ -1,9 +1,10 @@
 using System.IO.Enumeration;
+using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>Lists a backup directory for one command. All hosts share it, so a folder is read again only if it may have changed.</summary>
-sealed class BackupListing(string directory, TimeProvider clock)
+sealed partial class BackupListing(string directory, TimeProvider clock)
 {
     /// <summary>How long a file system may give the same time to two changes, if it stores fractions of a second, and if not.</summary>
     static readonly TimeSpan FineTick = TimeSpan.FromMilliseconds(20), CoarseTick = TimeSpan.FromSeconds(2);
@@ -13,13 +14,14 @@ sealed class BackupListing(string directory, TimeProvider clock)
 
     readonly Dictionary<string, Contents> folders = [];
 
-    /// <summary>The folders that this user may not read, unless their names are of the kind that file systems and servers use.</summary>
+    /// <summary>The folders that this user may not read, and the links to folders elsewhere that are not there now.</summary>
     public SortedSet<string> Denied { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The entries of the directory and of its checkpoints' folders.</summary>
     public List<(string Path, bool IsFolder)> Read()
     {
         var own = List(directory);
+        Denied.UnionWith(own.Where(entry => !entry.IsFolder).Select(entry => entry.Path).Where(LeadsNowhere));
         var checkpoints = own.Where(entry => entry.IsFolder && !IsAlias(entry.Path));
         return [.. own, .. checkpoints.SelectMany(folder => EntriesOf(folder.Path))];
     }
@@ -39,6 +41,14 @@ sealed class BackupListing(string directory, TimeProvider clock)
     /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
     bool IsAlias(string folder) => new DirectoryInfo(folder).LinkTarget is not null
         && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
+
+    /// <summary>A link within the directory does not count, because pruning leaves one such as <c>latest</c> behind.</summary>
+    bool LeadsNowhere(string path) => new FileInfo(path).LinkTarget is not null
+        && File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: false) is { Exists: false } to
+        && RealPath.Of(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(to.FullName))!) != RealPath.Of(directory);
+
+    [GeneratedRegex(@"^([@#$].*|lost\+found|System Volume Information|\.(locks|snapshots?|zfs|Trash.*))$")]
+    private static partial Regex SystemFolder();
 
     List<(string Path, bool IsFolder)> EntriesOf(string folder)
     {
@@ -68,8 +78,7 @@ sealed class BackupListing(string directory, TimeProvider clock)
         }
         catch (UnauthorizedAccessException)
         {
-            if (Path.GetFileName(folder) is [var first, ..] and not ("lost+found" or "System Volume Information")
-                && char.IsLetterOrDigit(first))
+            if (!SystemFolder().IsMatch(Path.GetFileName(folder)))
             {
                 Denied.Add(folder);
             }

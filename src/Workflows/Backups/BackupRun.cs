@@ -150,6 +150,10 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         {
             name = $"{request.Work.Checkpoint}-{count}";
         }
+        if (name != request.Work.Checkpoint)
+        {
+            context.Note($"the directory already has a checkpoint '{request.Work.Checkpoint}', so this one is named '{name}'");
+        }
         return name;
     }
 

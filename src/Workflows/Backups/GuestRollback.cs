@@ -23,6 +23,11 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         var guest = (await node.StepAsync(new(DefinitionAction.Find, uuid))).Guest
             ?? throw Refusal.NotFound($"the pool has no guest '{name}' with UUID {uuid}. If libvirt has it, run "
                 + $"'spm guest register {Shell.Word(name)}' first; otherwise omit --in-place.");
+        if (guest.Name != name)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was named '{name}' in that backup. Give it that name again first, or restore a "
+                + "copy with --name.");
+        }
         await source.VerifyAsync();
         RefuseArchiveOfTwin(guest);
         List<string> kept = [];

@@ -17,8 +17,10 @@ abstract record RestorePlan
         if (inPlace && alias is null && backup.Alias is { } name && volumes.FindAll(one => one.Alias == name) is [_, ..] namesakes
             && !namesakes.Exists(backup.IsOf))
         {
-            throw Refusal.Conflict($"the disk that is now named '{name}' is not the one that was backed up. "
-                + $"Name the disk to replace with --alias, for example --alias {Shell.Word(name)}.");
+            var original = volumes.Find(one => backup.IsOf(one) && VolumePart.IsTop(one));
+            var fate = original is null ? "is gone" : $"is now '{original.Alias ?? original.Volume}'";
+            throw Refusal.Conflict($"the disk that was backed up as '{name}' {fate}, and another disk has that name. "
+                + "Name the disk to replace with --alias.");
         }
         if (inPlace && FindDisk(backup, alias, chosen is null ? others : [chosen]) is { } found)
         {

@@ -9,7 +9,7 @@ enum KeepReason
     /// <summary>It has one of the newest backups from one domain. A copy in another pool can have the disk's id.</summary>
     RecentOfDomain,
 
-    /// <summary>A manual backup, or one in a renamed folder, is based on it.</summary>
+    /// <summary>A manual backup or one in a renamed folder is based on it, or one that cannot be read may be.</summary>
     BaseOfManual,
 
     /// <summary>Only the numbers of an earlier release rank it as older, and its date contradicts them.</summary>
@@ -54,6 +54,7 @@ sealed record RetentionPlan(
             .SelectMany(ofDomain => ofDomain.Take(keep)).ToList();
         Spare(ofDomains, KeepReason.RecentOfDomain);
         Spare(catalog.All.Except(series), KeepReason.BaseOfManual);
+        Spare(series.Where(catalog.MayBeBaseOfUnreadable), KeepReason.BaseOfManual);
         Spare(series.Where(one => recent.Exists(newer => BackupOrder.MayBeNewer(one, newer, now))), KeepReason.MayBeNewer);
 
         // H14: a guest's archive may refer to older backups than the disk's own newest ones.

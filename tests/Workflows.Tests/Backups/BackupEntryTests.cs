@@ -35,7 +35,7 @@ public sealed class BackupEntryTests : IDisposable
     public void A_folder_that_the_user_may_not_read_keeps_an_older_backup_from_passing_as_the_newest()
     {
         Write($"{Backups}/monday");
-        string[] denied = [$"{Backups}/tuesday", $"{Backups}/lost+found"];
+        string[] denied = [$"{Backups}/_tuesday", $"{Backups}/lost+found"];
         Array.ForEach(denied, folder => Directory.CreateDirectory(folder, UnixFileMode.None));
         Tool.Run("chmod", "-R", "a+rX", $"{Backups}/monday");
         Tool.Run("chmod", "a+rx", root, Backups);
@@ -49,6 +49,32 @@ public sealed class BackupEntryTests : IDisposable
         Assert.Equal(denied[0], Assert.Single(catalog.Unreadable).Key);
         Assert.Throws<Refusal>(() => BackupSet.ChainIn(catalog, "db", null, default));
         Assert.Single(BackupSet.ChainIn(catalog, "db", "monday", default));
+    }
+
+    [Fact]
+    public void A_broken_link_is_reported_unless_it_led_to_a_checkpoint_of_the_same_directory()
+    {
+        Write($"{Backups}/monday");
+        File.CreateSymbolicLink($"{Backups}/latest", "sunday");
+        File.CreateSymbolicLink($"{Backups}/tuesday", $"{root}/unmounted/tuesday");
+
+        Assert.Equal($"{Backups}/tuesday", Assert.Single(Catalog().Unreadable).Key);
+    }
+
+    [Fact]
+    public void Pruning_spares_what_is_older_than_a_backup_whose_manifest_is_damaged()
+    {
+        foreach (var (day, checkpoint) in "mon manual wed thu".Split(' ').Index())
+        {
+            Write($"{Backups}/{checkpoint}", number: day + 1);
+            File.SetLastWriteTimeUtc($"{Backups}/{checkpoint}/{Name}.qcow2", DateTime.UnixEpoch.AddDays(day));
+        }
+        File.WriteAllText($"{Backups}/manual/{Name}.json", "{");
+        var catalog = Catalog();
+
+        var plan = RetentionPlan.For(catalog, catalog.All[0].Disk, [], keep: 1, new HashSet<string>(), default);
+
+        Assert.Equal("wed", Assert.Single(plan.Unneeded).Manifest.Checkpoint);
     }
 
     [Fact]
@@ -105,11 +131,11 @@ public sealed class BackupEntryTests : IDisposable
     [DllImport("libc")]
     static extern int setfsuid(int user);
 
-    static void Write(string folder, string? since = null)
+    static void Write(string folder, string? since = null, int? number = null)
     {
         var checkpoint = Directory.CreateDirectory(folder).Name;
         File.WriteAllText($"{folder}/{Name}.qcow2", "data");
-        new BackupManifest(BackupManifest.Current, checkpoint, checkpoint, null, since, Image, "db", 4, default, "")
+        new BackupManifest(BackupManifest.Current, checkpoint, checkpoint, null, since, Image, "db", 4, default, "") { Number = number }
             .Write($"{folder}/{Name}.json");
     }
 
