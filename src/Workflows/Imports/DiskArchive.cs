@@ -11,7 +11,7 @@ namespace OvirtSpm.Workflows.Imports;
 /// <param name="wanted">The number or name of a file in the archive; null to find the disk automatically.</param>
 sealed partial class DiskArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
 {
-    const int MaxEntries = 10_000, MaxShown = 20, TarMagicOffset = 257;
+    const int MaxEntries = 10_000, MaxShown = 20, TarMagicOffset = 257, UnixTypeMask = 0xF000, UnixLink = 0xA000;
 
     static ReadOnlySpan<byte> ZipMagic => [0x50, 0x4b, 3, 4];
 
@@ -42,7 +42,8 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
     async Task UnzipAsync(Stream archive, SparseFile disk)
     {
         await using var zip = new ZipArchive(archive);
-        var entry = zip.GetEntry(Choose(zip.Entries.Select(one => (one.FullName, one.Length))))!;
+        var files = zip.Entries.Where(one => (one.ExternalAttributes >> 16 & UnixTypeMask) != UnixLink);
+        var entry = zip.GetEntry(Choose(files.Select(one => (one.FullName, one.Length))))!;
         await using var content = !entry.IsEncrypted ? await entry.OpenAsync(stop)
             : throw Refusal.Unsupported($"{name} is encrypted. Extract it with 'unzip', and import the extracted file.");
         var (piece, total, crc) = (new byte[SparseFile.PieceBytes], 0L, uint.MaxValue);

@@ -76,7 +76,7 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
 
     public void Dispose() => fetch.Dispose();
 
-    [GeneratedRegex(@"\.(zip|z\d\d|7z|tar(\.\w+)?|tgz|txz|tzst|tbz2?)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\.((zip|7z)(\.\d{3})?|z\d\d|tar(\.\w+)?|tgz|txz|tzst|tbz2?)$", RegexOptions.IgnoreCase)]
     private static partial Regex ArchiveName();
 
     [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)$", RegexOptions.IgnoreCase)]
@@ -93,6 +93,10 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
         if (format != "ova" && (content is null || !await DiskArchive.IsArchiveAsync(content)))
         {
             return wanted is null ? (file, Declared(format)) : throw Refusal.Invalid("--disk needs --format ova, or a zip or tar archive.");
+        }
+        if (checksum is not null && fetch.Name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase))
+        {
+            context.Warn("--checksum covers only the descriptor. The disk is verified only against an .mf file beside it.");
         }
         var disk = fetch.Temporary("disk");
         isExtracted = true;

@@ -13,6 +13,7 @@ public sealed class StagedImageTests : IDisposable
     [InlineData("disk.img.xz")]
     [InlineData("disk.ZIP")]
     [InlineData("disk.z01")]
+    [InlineData("disk.zip.002")]
     [InlineData("disk.tar")]
     [InlineData("disk.lzma")]
     public async Task A_file_that_is_named_like_a_packed_one_is_not_taken_for_a_raw_disk(string name)
@@ -22,11 +23,13 @@ public sealed class StagedImageTests : IDisposable
     }
 
     [Fact]
-    public async Task The_README_of_an_archive_is_not_taken_for_its_disk()
+    public async Task Neither_the_README_of_an_archive_nor_a_link_is_taken_for_its_disk()
     {
-        var folder = Directory.CreateDirectory($"{root}/files").FullName;
-        await File.WriteAllTextAsync($"{folder}/README", "notes", TestContext.Current.CancellationToken);
-        await ZipFile.CreateFromDirectoryAsync(folder, $"{root}/disk.zip", TestContext.Current.CancellationToken);
+        await using (var zip = new ZipArchive(File.Create($"{root}/disk.zip"), ZipArchiveMode.Create))
+        {
+            zip.CreateEntry("README");
+            zip.CreateEntry("disk.img").ExternalAttributes = 0xA1FF << 16;
+        }
 
         Assert.Contains("Select one with --disk", await RefusalOfAsync("disk.zip"), StringComparison.Ordinal);
     }
