@@ -3,6 +3,7 @@ using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Kernel;
 
@@ -31,6 +32,28 @@ public sealed class DeviceFinderTests : IDisposable
         {
             Assert.Equal(path, found?.Path);
         }
+    }
+
+    [Fact]
+    public async Task A_candidate_that_hangs_hides_no_other_and_is_read_only_once()
+    {
+        var (clock, never, read) = (new ManualClock(), new TaskCompletionSource<LvmUuid?>(), new List<string>());
+        var finder = new DeviceFinder(["/none/queues", "/none/works"], "/none/first", readOnly: true, null, clock)
+        {
+            ReadUuid = (path, _) =>
+            {
+                read.Add(Path.GetFileName(path));
+                return read[^1] == "queues" ? never.Task : Task.FromResult<LvmUuid?>(null);
+            },
+        };
+        var wanted = LvmUuid.FromRandomBytes(new byte[LvmUuid.Length]);
+
+        var search = finder.FindAsync(wanted, hint: "");
+        clock.Pass(TimeSpan.FromMinutes(1));
+        await search.WaitAsync(Hang.Limit);
+        await finder.FindAsync(wanted, hint: "").WaitAsync(Hang.Limit);
+
+        Assert.Equal(["queues", "works", "works"], read);
     }
 
     [Fact]
@@ -74,7 +97,7 @@ public sealed class DeviceFinderTests : IDisposable
         Assert.Equal(RefusalCode.Conflict, Assert.Throws<Refusal>(() => Finder(At("other")).Open(path)).Code);
     }
 
-    DeviceFinder Finder(params string[] given) => new(given, At("first.img"), readOnly: false, sectorSize: null);
+    DeviceFinder Finder(params string[] given) => new(given, At("first.img"), readOnly: false, sectorSize: null, TimeProvider.System);
 
     string At(string name) => Path.Combine(folder.FullName, name);
 

@@ -209,6 +209,7 @@ public sealed class SeveralDevicesTests
 
         Assert.Contains("cannot be read", Assert.Single(watch.Warnings).Text, StringComparison.Ordinal);
         Assert.DoesNotContain(added.PvUuid, term.Domain.Devices.Working);
+        Assert.Single((await DomainDescription.DescribeAsync(await LunReader.ViewAsync(term.Domain)).WaitAsync(Hang.Limit)).Devices!);
         Assert.NotEmpty(directory.GetFiles("*", SearchOption.AllDirectories));
         Assert.Equal(0, (await term.CreateAsync("during", 2)).Segments[0].Areas[0].PvIndex);
 

@@ -7,12 +7,21 @@ namespace OvirtSpm.Storage.Block.Kernel;
 /// <summary>Looks for devices of a domain by the uuid in their label, never by their name.</summary>
 /// <param name="given">Paths, directories, and patterns with * and ? in the last part.</param>
 /// <param name="first">The domain's first LUN, which is excluded from the search.</param>
-sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOnly, int? sectorSize) : IDeviceFinder
+sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOnly, int? sectorSize, TimeProvider clock) : IDeviceFinder
 {
     static readonly string[] WwidLinks = ["dm-uuid-mpath-", "wwn-", "scsi-3", "nvme-eui.", "nvme-uuid."];
 
+    /// <summary>A candidate that queues its I/O must not hide the other LUNs. After this time, it counts as one that fails.</summary>
+    static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>The reads that have exceeded that limit, by path. Such a path gets no further one.</summary>
+    readonly ConcurrentDictionary<string, Task> hanging = [];
+
     /// <summary>Other devices of the domain, by the path they were opened under.</summary>
     readonly ConcurrentDictionary<string, bool> used = [];
+
+    /// <summary>Reads the UUID in a device's label, given its path and sector size.</summary>
+    public Func<string, int?, Task<LvmUuid?>> ReadUuid { get; init; } = ReadUuidAsync;
 
     public async Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint)
     {
@@ -27,7 +36,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
             : "none of the devices configured on this host carries its label";
         foreach (var path in candidates.Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
         {
-            if (await OpenIfAsync(path, pv) is not { } device)
+            if (await OpenIfAsync(path, pv, ProbeLimit) is not { } device)
             {
                 continue;
             }
@@ -58,7 +67,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
     {
         var hint = recorded.DeviceHint;
         var isAnotherDevice = File.Exists(hint) && !IsSame(first, hint) && new DeviceStack().Overlap(hint, first) is null;
-        using var original = isAnotherDevice ? await OpenIfAsync(hint, recorded.Uuid) : null;
+        using var original = isAnotherDevice ? await OpenIfAsync(hint, recorded.Uuid, Timeout.InfiniteTimeSpan) : null;
         return original is not null;
     }
 
@@ -102,22 +111,31 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
             : [];
     }
 
-    async Task<ILun?> OpenIfAsync(string path, LvmUuid pv)
+    async Task<ILun?> OpenIfAsync(string path, LvmUuid pv, TimeSpan limit)
     {
+        if (hanging.TryGetValue(path, out var earlier) && !earlier.IsCompleted && limit != Timeout.InfiniteTimeSpan)
+        {
+            return null;
+        }
+        var reading = ReadUuid(path, sectorSize);
         try
         {
-            using (var probe = DirectBlockDevice.Open(path, readOnly: true, sectorSize))
-            {
-                if ((await NewPhysicalVolume.ReadLabelAsync(new PvArea(probe.OpenLane("probe", threads: 1))))?.PvUuid != pv)
-                {
-                    return null;
-                }
-            }
-            return Lun.Open(path, readOnly, sectorSize);
+            return await reading.WaitAsync(limit, clock) == pv ? Lun.Open(path, readOnly, sectorSize) : null;
+        }
+        catch (TimeoutException)
+        {
+            hanging[path] = reading;
+            return null;
         }
         catch (Exception unusable) when (unusable is DeviceRefusedException or Refusal or IOException)
         {
             return null; // a device that cannot be opened or read is not a candidate
         }
     }
+
+    static Task<LvmUuid?> ReadUuidAsync(string path, int? sectorSize) => Task.Run(async () =>
+    {
+        using var probe = DirectBlockDevice.Open(path, readOnly: true, sectorSize);
+        return (await NewPhysicalVolume.ReadLabelAsync(new PvArea(probe.OpenLane("probe", threads: 1))))?.PvUuid;
+    });
 }

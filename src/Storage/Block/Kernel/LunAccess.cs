@@ -16,7 +16,8 @@ static class LunAccess
         var byWwid = new LunByWwid();
         var first = byWwid.PathOf(path);
         IReadOnlyList<string> others = [.. (devices ?? []).Concat(KnownDevices).Select(byWwid.PathOf)];
-        return new LunSet(Lun.Open(first, readOnly, sectorSize, minimumBytes), new DeviceFinder(others, first, readOnly, sectorSize), ThisHost.BootClock);
+        var finder = new DeviceFinder(others, first, readOnly, sectorSize, ThisHost.BootClock);
+        return new LunSet(Lun.Open(first, readOnly, sectorSize, minimumBytes), finder, ThisHost.BootClock);
     }
 
     /// <summary>The search paths from the environment, which also serve commands without a <c>--device</c> option.</summary>

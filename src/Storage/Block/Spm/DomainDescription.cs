@@ -27,7 +27,7 @@ static class DomainDescription
     {
         var (lun, group) = (view.Domain.Lun, view.Group);
         var larger = new List<DomainDeviceReply>();
-        foreach (var pv in group.PhysicalVolumes)
+        foreach (var pv in group.PhysicalVolumes.Where(view.Domain.Devices.CanAllocateOn))
         {
             if ((pv.Index == 0 ? lun.Metadata : lun.Others.Metadata(pv.Uuid)) is { } device
                 && (await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes)).Volume is { } grown)
