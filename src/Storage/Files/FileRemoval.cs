@@ -132,8 +132,8 @@ sealed class FileRemoval(FileTerm term, FileWork work)
             .ToLookup(other => other.Uuid == chain[^1].Parent && other.Folders[0] != folder);
         if (others[false].FirstOrDefault(other => work.ChildrenOf(other.Info) is []) is { Info: var neighbour })
         {
-            throw Refusal.Conflict($"{what} also contains the disk '{neighbour.Alias ?? neighbour.Name}'. Delete that one with "
-                + $"'spm disk delete {Shell.Word(neighbour.Name)}', or use 'spm disk clone' instead.");
+            throw Refusal.Conflict($"{what} also contains the disk '{neighbour.Alias ?? neighbour.Name}'. Delete whichever of the two "
+                + "you no longer need with 'spm disk delete', or use 'spm disk clone' instead.");
         }
         var known = files.Concat(others[true]).SelectMany(file => suffixes.Select(suffix => file.Info.Name + suffix)).ToHashSet();
         var stray = (await term.Share.ListAsync($"{DomainFiles.Images}/{folder}") ?? []).FirstOrDefault(one => !known.Contains(one.Name));
