@@ -44,14 +44,17 @@ public sealed class GuestArchiveTests : IDisposable
     }
 
     [Fact]
-    public void The_newest_archive_follows_the_order_of_the_backups_and_not_a_wrong_clock()
+    public async Task The_newest_archive_follows_the_order_of_the_backups_and_not_a_wrong_clock()
     {
         Write("monday", number: 1, DateTimeOffset.UnixEpoch.AddYears(90));
         var newest = Write("tuesday", number: 2, DateTimeOffset.UnixEpoch.AddYears(50));
         var catalog = new BackupCatalog(directory, Linux.ImageFile.Open);
-        Assert.StartsWith(newest.Folder, GuestArchives.Find(catalog, "vm", null).Stored.File);
-        Assert.EndsWith("monday, tuesday.", Assert.Throws<Refusal>(() => GuestArchives.Find(catalog, "vm", "friday")).Message);
-        Assert.EndsWith("It has: vm.", Assert.Throws<Refusal>(() => GuestArchives.Find(catalog, "VM", null)).Message);
+        async Task<string> FindAsync(string guest, string? checkpoint) =>
+            (await GuestArchives.FindAsync(catalog, guest, checkpoint, new(() => Task.FromResult<HashSet<string>>([])))).Stored.File;
+
+        Assert.StartsWith(newest.Folder, await FindAsync("vm", null));
+        Assert.EndsWith("monday, tuesday.", (await Assert.ThrowsAsync<Refusal>(() => FindAsync("vm", "friday"))).Message);
+        Assert.EndsWith("It has: vm.", (await Assert.ThrowsAsync<Refusal>(() => FindAsync("VM", null))).Message);
     }
 
     static string Summary(GuestArchive read) =>

@@ -211,11 +211,21 @@ static class BackupVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var (places, which, moment) = (parsed.GetValue(backups)!, parsed.GetValue(disk)?.Trim(), parsed.GetValue(checkpoint)?.Trim());
+            var context = ContextOf(parsed, stop).WithHostDomains();
+            async Task<RestoreTarget?> ReadChosenAsync()
+            {
+                var (path, address) = CommonOptions.Target(parsed, lun, url);
+                var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));
+                return DomainRoute.Current is { IsProvisional: true } ? null
+                    : await RestoreTarget.ReadAsync(context, place, address, parsed.GetValue(wait));
+            }
+
             if (places is [var root] && Directory.Exists(root)
                 && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
             {
                 var catalog = new BackupCatalog(root, PlainFile.OpenImage);
-                (places, which) = ([.. BackupSet.ChainIn(catalog, which, moment, DateTimeOffset.UtcNow)], null);
+                var origins = BackupOrigins.Of(context, ReadChosenAsync);
+                (places, which) = ([.. await BackupSet.ChainInAsync(catalog, which, moment, origins, DateTimeOffset.UtcNow)], null);
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
             }
             else if (moment is not null)
@@ -224,11 +234,7 @@ static class BackupVerbs
             }
             var (opened, newest) = await BackupSet.OpenAsync(places, which, PlainFile.OpenImage, stop);
             using var content = opened;
-            var (path, address) = CommonOptions.Target(parsed, lun, url);
-            var place = path is null ? null : StorageKinds.Find(path, parsed.GetValue(sectorSize));
-            var context = ContextOf(parsed, stop).WithHostDomains();
-            var target = DomainRoute.Current is { IsProvisional: true } ? null
-                : await RestoreTarget.ReadAsync(context, place, address, parsed.GetValue(wait));
+            var target = await ReadChosenAsync();
             var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);
             var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
             var volume = await new DiskRestore(context, newest.Manifest, source, parsed.GetValue(alias), format)

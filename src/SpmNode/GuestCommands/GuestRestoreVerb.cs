@@ -30,9 +30,9 @@ static class GuestRestoreVerb
             }
             var context = CommandContext.Create(parsed.GetValue(json), stop).WithHostDomains();
             context = context with { HasLibvirt = CommandContext.HasHook };
-            var source = GuestSource.Find(
-                context, parsed.GetValue(directory)!, parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim());
             var chosen = DomainRoute.Current is { IsProvisional: true } ? null : CommonOptions.UrlOf(parsed, url);
+            var source = await GuestSource.FindAsync(
+                context, parsed.GetValue(directory)!, parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim(), chosen);
             var restored = await (parsed.GetValue(inPlace) ? new GuestRollback(context, source).RunAsync(chosen)
                 : new GuestRestore(context, source, copyName).RunAsync(chosen));
             DefinitionVerbs.Report(restored);

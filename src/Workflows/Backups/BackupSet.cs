@@ -76,7 +76,8 @@ static class BackupSet
 
     /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
     /// <param name="checkpoint">The checkpoint's name, or null for the newest.</param>
-    public static IEnumerable<string> ChainIn(BackupCatalog catalog, string? disk, string? checkpoint, DateTimeOffset now)
+    public static async Task<List<string>> ChainInAsync(
+        BackupCatalog catalog, string? disk, string? checkpoint, BackupOrigins origins, DateTimeOffset now)
     {
         var directory = catalog.Location;
         var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
@@ -93,6 +94,10 @@ static class BackupSet
         }
         var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
+        if (checkpoint is null)
+        {
+            await origins.RequireOneAsync($"'{wanted.Disk}'", found.ConvertAll(BackupOrigins.Checkpoint.Of));
+        }
         if (found.Find(one => BackupOrder.MayBeNewer(one, wanted, now)) is { } rival && checkpoint is null)
         {
             throw Refusal.Conflict($"the newest backup of '{wanted.Disk}' is '{wanted.Manifest.Checkpoint}' by its number, but "
@@ -102,12 +107,13 @@ static class BackupSet
         var unreadable = catalog.Unreadable.FirstOrDefault(one => checkpoint is null && BackupCatalog.IsOf(one.Key, wanted.Disk.Image));
         if ((catalog.ProblemOf(wanted) ?? unreadable.Value) is { } problem)
         {
-            var complete = ofDisk.Find(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)?.Manifest.Checkpoint;
+            var complete = ofDisk.Where(one => one.Disk == wanted.Disk && catalog.ProblemOf(one) is null)
+                .MaxBy(one => one.Manifest.Domain == wanted.Manifest.Domain)?.Manifest.Checkpoint;
             throw Refusal.Damaged($"'{wanted.Disk}' was not restored: {problem.TrimEnd('.')}. Put that backup back"
                 + $"{(complete is null ? "" : $", or restore the newest complete one with --checkpoint {Shell.Word(complete)}")}. "
                 + advice);
         }
-        return catalog.ChainOf(wanted).Select(link => link.File);
+        return catalog.ChainOf(wanted).ConvertAll(link => link.File);
     }
 
     static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> matches)

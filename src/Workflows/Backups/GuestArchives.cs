@@ -51,6 +51,11 @@ static class GuestArchives
                 file = PathOf(folder, $"{name}.{uuid}");
             }
         }
+        // A copy of the guest in another pool has its UUID, but other disks.
+        if (ReadIndex(folder, file) is { Disks: [_, ..] earlier } && !earlier.Any(one => archive.Disks.Any(own => own.Image == one.Image)))
+        {
+            throw Refusal.Conflict($"{file} describes guest '{name}' with other disks. Use another checkpoint name.");
+        }
         FileReplacement.Write(file, content, PrivateFile.Mode, replace: true);
         return file;
     }
@@ -124,7 +129,8 @@ static class GuestArchives
     /// <param name="guest">A name or UUID.</param>
     /// <param name="checkpoint">Null for the newest.</param>
     /// <exception cref="Refusal">There is none, or the one that may be the newest is damaged.</exception>
-    public static (StoredArchive Stored, GuestArchive Archive) Find(BackupCatalog catalog, string guest, string? checkpoint)
+    public static async Task<(StoredArchive Stored, GuestArchive Archive)> FindAsync(
+        BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins)
     {
         var own = catalog.ArchiveFiles.Where(file => IsOf(file, guest, catalog)).ToList();
         var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Open(catalog, file)).ToList();
@@ -132,15 +138,16 @@ static class GuestArchives
         {
             throw NotFound(catalog, guest, checkpoint, own);
         }
-        var newest = NewestFirst(found.Select(one => one.Stored), catalog).First();
+        var ordered = NewestFirst(found.Select(one => one.Stored), catalog).ToList();
         // Two hosts may each back up a guest of that name, into checkpoints of their own.
-        var guests = NewestFirst(found.Select(one => one.Stored), catalog).DistinctBy(one => one.Uuid).ToList();
+        var guests = ordered.DistinctBy(one => one.Uuid).ToList();
         if (guests.Count > 1)
         {
             throw Refusal.Invalid($"the backups have several guests named '{guest}'. Specify one by its UUID: "
                 + string.Join(", ", guests.Select(one => $"{one.Uuid} (last in checkpoint '{one.Checkpoint}')")) + ".");
         }
-        return found.Find(one => one.Stored == newest);
+        await origins.RequireOneAsync($"guest '{guest}'", ordered.ConvertAll(one => BackupOrigins.Checkpoint.Of(one, catalog)));
+        return found.Find(one => one.Stored == ordered[0]);
     }
 
     /// <summary>The guest's name, as far as the file's name tells it.</summary>

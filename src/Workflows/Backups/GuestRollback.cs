@@ -29,7 +29,6 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                 + "copy with --name.");
         }
         await source.VerifyAsync();
-        RefuseArchiveOfTwin(guest);
         List<string> kept = [];
         if (guest.State == DefinitionReply.Moving)
         {
@@ -113,19 +112,6 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         var successor = tops.Find(top => top.Alias is not null && top.Alias == backup.Alias && guest.Disks.Contains(top.Disk ?? top.Image)
             && !archive.Disks.Any(disk => source.ManifestOf(disk)!.IsOf(top)));
         return successor is null || tops.Exists(backup.IsOf) ? backup : backup with { Image = successor.Image, Disk = successor.Disk };
-    }
-
-    /// <summary>A test of the backup in another pool has the guest's UUID too, and may write its backups to the same directory.</summary>
-    void RefuseArchiveOfTwin(DefinitionReply guest)
-    {
-        bool IsForeign(BackupManifest backup) => backup.Domain is not null && !guest.Disks.Contains(backup.Disk ?? backup.Image)
-            && !domains.Exists(domain => domain.Domain.Domain == backup.Domain);
-
-        if (source.IsNewest && archive.Disks is [_, ..] && archive.Disks.All(disk => IsForeign(source.ManifestOf(disk)!)))
-        {
-            throw Refusal.Conflict($"the newest backup of guest '{name}' has none of its disks, and is from a domain that is not attached, "
-                + "so it may be that of a copy in another pool. Select a backup with --checkpoint.");
-        }
     }
 
     VolumeReply? Completed(ArchivedDisk disk) => domains.SelectMany(domain => domain.Volumes).FirstOrDefault(volume =>

@@ -12,12 +12,10 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 {
     public GuestArchive Archive => archive;
 
-    /// <summary>The user has named no checkpoint.</summary>
-    public bool IsNewest { get; private init; }
-
     /// <param name="place">A backup directory, or the folder of one of its checkpoints.</param>
-    /// <inheritdoc cref="GuestArchives.Find"/>
-    public static GuestSource Find(WorkflowContext context, string place, string guest, string? checkpoint)
+    /// <param name="url">The node of a domain that the user has named.</param>
+    /// <inheritdoc cref="GuestArchives.FindAsync"/>
+    public static async Task<GuestSource> FindAsync(WorkflowContext context, string place, string guest, string? checkpoint, string? url)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(place == "" ? "." : place));
         if (File.Exists(GuestArchives.PathOf(path, guest)) && Path.GetDirectoryName(path) is { } parent)
@@ -30,9 +28,11 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             catalog.RefuseDeniedFolders();
         }
-        var (stored, archive) = GuestArchives.Find(catalog, guest, checkpoint);
+        var origins = BackupOrigins.Of(
+            context, async () => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false));
+        var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, origins);
         context.Note($"restoring {stored.File}");
-        return new GuestSource(context, catalog, stored, archive) { IsNewest = checkpoint is null };
+        return new GuestSource(context, catalog, stored, archive);
     }
 
     /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>

@@ -27,9 +27,6 @@ sealed record RetentionPlan(
     Dictionary<StoredBackup, KeepReason> Kept, List<StoredBackup> Unneeded, List<StoredArchive> UnneededArchives,
     List<StoredBackup> CountedBackups, List<StoredArchive> CountedArchives)
 {
-    /// <summary>A domain that has written no backup of the disk for this long is assumed not to have it any more.</summary>
-    static readonly TimeSpan DomainTurn = TimeSpan.FromDays(8);
-
     /// <param name="archives">All archives of the guests that have had the disk.</param>
     /// <param name="damaged">The files of the backups and archives that cannot be restored. They do not count towards the number.</param>
     public static RetentionPlan For(
@@ -50,7 +47,7 @@ sealed record RetentionPlan(
         var recent = counted.Count < keep ? series : series[..(series.IndexOf(counted[^1]) + 1)];
         Spare(recent, KeepReason.Recent);
         var ofDomains = series.Where(one => one.Manifest.Domain is not null && !damaged.Contains(one.File))
-            .GroupBy(one => one.Manifest.Domain).Where(ofDomain => now - ofDomain.First().Manifest.Taken < DomainTurn)
+            .GroupBy(one => one.Manifest.Domain).Where(ofDomain => now - ofDomain.First().Manifest.Taken < BackupOrigins.DomainTurn)
             .SelectMany(ofDomain => ofDomain.Take(keep)).ToList();
         Spare(ofDomains, KeepReason.RecentOfDomain);
         Spare(catalog.All.Except(series), KeepReason.BaseOfManual);

@@ -32,7 +32,7 @@ public sealed class BackupEntryTests : IDisposable
     }
 
     [Fact]
-    public void A_folder_that_the_user_may_not_read_keeps_an_older_backup_from_passing_as_the_newest()
+    public async Task A_folder_that_the_user_may_not_read_keeps_an_older_backup_from_passing_as_the_newest()
     {
         Write($"{Backups}/monday");
         string[] denied = [$"{Backups}/_tuesday", $"{Backups}/lost+found"];
@@ -47,8 +47,8 @@ public sealed class BackupEntryTests : IDisposable
         Array.ForEach(denied, Directory.Delete);
 
         Assert.Equal(denied[0], Assert.Single(catalog.Unreadable).Key);
-        Assert.Throws<Refusal>(() => BackupSet.ChainIn(catalog, "db", null, default));
-        Assert.Single(BackupSet.ChainIn(catalog, "db", "monday", default));
+        await Assert.ThrowsAsync<Refusal>(() => BackupSet.ChainInAsync(catalog, "db", null, Samples.Attached(), default));
+        Assert.Single(await BackupSet.ChainInAsync(catalog, "db", "monday", Samples.Attached(), default));
     }
 
     [Fact]

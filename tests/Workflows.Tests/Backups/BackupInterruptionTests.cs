@@ -62,7 +62,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
         },
         async context =>
         {
-            var chain = BackupSet.ChainIn(world.Catalog, "vm-0", null, DateTimeOffset.UtcNow).ToList();
+            var chain = await BackupSet.ChainInAsync(world.Catalog, "vm-0", null, Samples.Attached(), DateTimeOffset.UtcNow);
             var (content, newest) = await BackupSet.OpenAsync(chain, null, PlainFile.OpenImage, context.Stop);
             using var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);
             Task RestoreAsync() => new DiskRestore(context, newest.Manifest, source, null, null).RunAsync(null, inPlace: true);

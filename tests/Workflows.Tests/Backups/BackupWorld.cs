@@ -163,11 +163,12 @@ sealed class BackupWorld : IAsyncDisposable
     public async Task BackUpAsync(BackupRequest request, WorkflowContext? context = null, int? domain = null) =>
         Assert.Empty((await TryBackUpAsync(request, context, domain)).Failures);
 
-    public Task<DefinitionReply> RestoreAsync(string guest, string? copy, string? checkpoint = null, WorkflowContext? context = null) =>
-        new GuestRestore(Use(context), GuestSource.Find(Last, Backups, guest, checkpoint), copy).RunAsync(null);
+    public async Task<DefinitionReply> RestoreAsync(
+        string guest, string? copy, string? checkpoint = null, WorkflowContext? context = null) =>
+        await new GuestRestore(Use(context), await GuestSource.FindAsync(Last, Backups, guest, checkpoint, null), copy).RunAsync(null);
 
-    public Task<DefinitionReply> RollBackAsync(string guest, string? checkpoint = null, WorkflowContext? context = null) =>
-        new GuestRollback(Use(context), GuestSource.Find(Last, Backups, guest, checkpoint)).RunAsync(null);
+    public async Task<DefinitionReply> RollBackAsync(string guest, string? checkpoint = null, WorkflowContext? context = null) =>
+        await new GuestRollback(Use(context), await GuestSource.FindAsync(Last, Backups, guest, checkpoint, null)).RunAsync(null);
 
     public BackupInspection Inspect() => new(Use(null), Catalog);
 

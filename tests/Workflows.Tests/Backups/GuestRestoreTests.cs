@@ -55,20 +55,6 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_newest_backup_is_not_used_in_place_if_it_may_be_that_of_a_copy_in_another_pool()
-    {
-        foreach (var backup in world.Catalog.All)
-        {
-            var path = BackupManifest.PathOf(backup.File);
-            File.Delete(path);
-            (backup.Manifest with { Domain = $"{Guid.AllBitsSet}", Disk = $"{Guid.NewGuid()}" }).Write(path);
-        }
-
-        Assert.Contains("--checkpoint", (await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"))).Message);
-        Assert.Null(guest.Rollback);
-    }
-
-    [Fact]
     public async Task The_disks_of_a_failed_restore_are_named_and_go_when_a_newer_backup_is_restored()
     {
         await FailSecondUploadAsync(context => world.RestoreAsync("vm", "other", null, context));

@@ -26,6 +26,9 @@ static class Samples
 
     public static StoredBackup Stored(BackupManifest manifest) => new($"/backups/{manifest.Checkpoint}/{manifest.Alias}.qcow2", manifest);
 
+    /// <summary>The check of a host that has these domains.</summary>
+    public static BackupOrigins Attached(params string[] domains) => new(() => Task.FromResult(domains.ToHashSet()));
+
     public static GuestUserReply Guest(int number, string name, params VolumeReply[] disks) =>
         new(name, Guid.Parse(Id(200 + number)), [.. disks.Select(disk => new UsedDiskReply($"vd{disk.Slot}", false, disk.Volume))])
         {

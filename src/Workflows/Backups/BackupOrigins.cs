@@ -1,0 +1,61 @@
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>Decides, by the domains that backups were taken in, whether the newest one can be restored without asking.</summary>
+/// <remarks>
+/// A disk or guest that is restored in a second pool keeps its id, because the original may be lost. If the original lives on, both may
+/// write to one backup directory. Nothing tells that apart from a move between pools, so the user has to choose.
+/// </remarks>
+/// <param name="readAttached">Returns the UUIDs of the host's domains.</param>
+sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
+{
+    /// <summary>A domain that has written no backup of a disk for this long is assumed not to have it any more.</summary>
+    public static readonly TimeSpan DomainTurn = TimeSpan.FromDays(8);
+
+    /// <param name="readChosen">Returns the domain that the user has named, or null.</param>
+    public static BackupOrigins Of(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen) => new(async () =>
+    {
+        var chosen = await readChosen();
+        var others = await RestoreTarget.OthersAsync(context, chosen);
+        return [.. others.Select(other => other.Value).Append(chosen).OfType<RestoreTarget>().Select(target => target.Domain.Domain)];
+    });
+
+    /// <param name="what">The disk or guest, as the message names it.</param>
+    /// <param name="newestFirst">Its checkpoints.</param>
+    /// <exception cref="Refusal">The newest checkpoint may be that of a copy in another pool.</exception>
+    public async Task RequireOneAsync(string what, IReadOnlyList<Checkpoint> newestFirst)
+    {
+        var newest = newestFirst[0];
+        var rivals = newestFirst.Where(one => one.Domains.Any() && newest.Domains.Any() && !one.Domains.Intersect(newest.Domains).Any())
+            .ToList();
+        if (rivals is [])
+        {
+            return;
+        }
+        var attached = await readAttached();
+        bool IsRecent(Checkpoint one) => newest.Taken - one.Taken < DomainTurn;
+        bool IsHere(Checkpoint one) => attached.Overlaps(one.Domains);
+        string Describe(Checkpoint one) => $"--checkpoint {Shell.Word(one.Name)} ({one.Taken.UtcDateTime:yyyy-MM-dd HH:mm} UTC, "
+            + $"{(one.Backups[0].Host is { } host ? $"host '{host}', " : "")}domain {one.Domains.First()}, "
+            + $"{(IsHere(one) ? "attached here" : "not attached here")})";
+
+        var candidates = rivals.Where(one => IsHere(one) ? !IsHere(newest) : IsRecent(one)).DistinctBy(one => one.Domains.First()).ToList();
+        if (candidates is not [])
+        {
+            throw Refusal.Conflict($"{what} was backed up in several storage domains, so it has either moved or has a copy in another "
+                + $"pool. Select a backup with {string.Join(" or ", candidates.Prepend(newest).Select(Describe))}.");
+        }
+    }
+
+    /// <param name="Backups">The backup of each disk. Those of earlier releases name no domain.</param>
+    public sealed record Checkpoint(string Name, IReadOnlyList<BackupManifest> Backups)
+    {
+        public IEnumerable<string> Domains => Backups.Select(backup => backup.Domain).OfType<string>();
+
+        public DateTimeOffset Taken => Backups.Max(backup => backup.Taken);
+
+        public static Checkpoint Of(StoredBackup backup) => new(backup.Manifest.Checkpoint, [backup.Manifest]);
+
+        public static Checkpoint Of(StoredArchive archive, BackupCatalog catalog) =>
+            new(archive.Checkpoint, archive.BackupsIn(catalog).ConvertAll(backup => backup.Manifest));
+    }
+}

@@ -1,0 +1,99 @@
+using OvirtSpm.Workflows.Backups;
+using static OvirtSpm.Workflows.Tests.Backups.Samples;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+/// <summary>A disk or guest and its copy in another pool have one id, and write to one backup directory.</summary>
+public sealed class BackupOriginsTests
+{
+    /// <param name="daysBefore">How much older the backup from the domain 'old' is than the one from 'new'.</param>
+    /// <param name="attached">The host's domains.</param>
+    [Theory]
+    [InlineData("old", 1, "old", true)]
+    [InlineData("old", 90, "old", true)]
+    [InlineData("old", 1, "new", true)]
+    [InlineData("old", 1, "third", true)]
+    [InlineData("old", 9, "new", false)]
+    [InlineData("old", 9, "third", false)]
+    [InlineData("old", 1, "old new", false)]
+    [InlineData("new", 1, "third", false)]
+    [InlineData(null, 1, "third", false)]
+    public async Task The_newest_backup_needs_a_choice_if_another_pool_may_have_the_disk(
+        string? earlierDomain, int daysBefore, string attached, bool needsChoice)
+    {
+        var db = Disk(1, "db");
+        var earlier = Manifest(db, "mon", hoursAgo: 24 * daysBefore) with { Domain = earlierDomain };
+        var newest = Manifest(db, "tue", hoursAgo: 0) with { Domain = "new", After = ["mon"] };
+        var catalog = new BackupCatalog([Stored(earlier), Stored(newest)]);
+
+        var failure = await Record.ExceptionAsync(() =>
+            Attached(attached.Split(' ')).RequireOneAsync("'db'", [.. catalog.All.Select(BackupOrigins.Checkpoint.Of)]));
+
+        Assert.Equal(needsChoice, failure is not null);
+        Assert.True(failure is null || failure.Message.Contains("--checkpoint tue") && failure.Message.Contains("--checkpoint mon"));
+    }
+
+    [Fact]
+    public async Task No_kind_of_restore_takes_the_backup_of_the_copy_unless_it_is_selected()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await world.WriteAsync(guest);
+        await world.BackUpAsync(world.Nightly("drill"));
+        AttributeToAnotherPool(world, "drill");
+        var origins = BackupOrigins.Of(new TestCommand(world.Nodes).Context, () => Task.FromResult<RestoreTarget?>(null));
+
+        Func<Task>[] restores =
+        [
+            () => BackupSet.ChainInAsync(world.Catalog, "vm-0", null, origins, DateTimeOffset.UtcNow),
+            () => world.RestoreAsync("vm", "copy"), () => world.RollBackAsync("vm"),
+        ];
+        foreach (var restore in restores)
+        {
+            Assert.Matches("--checkpoint mon [^)]*, attached here", (await Assert.ThrowsAsync<Refusal>(restore)).Message);
+        }
+
+        await world.RollBackAsync("vm", "mon");
+        await world.AssertReadsAsync("vm", 1, 1);
+    }
+
+    [Fact]
+    public async Task A_renamed_copy_cannot_share_a_checkpoint_with_the_original()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        AttributeToAnotherPool(world, "mon");
+        await world.Nodes[0].AskAsync(new VolumeChange.Rename("test") { Volume = "vm-0" });
+
+        Assert.NotEmpty((await world.TryBackUpAsync(world.Manual("mon", "vm"))).Failures);
+
+        Assert.Equal("vm-0", Assert.Single(world.Catalog.All).Manifest.Alias);
+    }
+
+    [Fact]
+    public async Task The_archive_of_a_guest_with_other_disks_is_not_replaced()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        var before = await File.ReadAllBytesAsync(world.Catalog.ArchiveFiles.Single(), TestContext.Current.CancellationToken);
+        await world.DeleteAsync(guest);
+        await world.RestoreAsync("vm", copy: null);
+
+        Assert.NotEmpty((await world.TryBackUpAsync(world.Manual("mon", "vm"))).Failures);
+
+        Assert.Equal(before, await File.ReadAllBytesAsync(world.Catalog.ArchiveFiles.Single(), TestContext.Current.CancellationToken));
+    }
+
+    static void AttributeToAnotherPool(BackupWorld world, string checkpoint)
+    {
+        foreach (var backup in world.Catalog.All.Where(one => one.Manifest.Checkpoint == checkpoint))
+        {
+            var path = BackupManifest.PathOf(backup.File);
+            File.Delete(path);
+            (backup.Manifest with { Domain = $"{Guid.AllBitsSet}" }).Write(path);
+        }
+    }
+}
