@@ -294,6 +294,22 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", true)]
+    [InlineData("<watchdog model='i6300esb'/>", false)]
+    public void The_controller_that_libvirt_adds_for_a_disk_is_registered_unless_there_are_other_edits(string edit, bool isRegistered)
+    {
+        site.Step(A, DefinitionAction.Define);
+        var devices = $"<devices>{DiskXml("sda", Disks[1])}<controller type='scsi' index='0'/>{edit}";
+        A.Libvirt.Define(site.Render(A, DomainXml.Parse($"{DefinedOn(A)!.Root}".Replace("<devices>", devices))));
+
+        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["sda"]));
+
+        Assert.Equal(2, DomainXml.Parse(site.Stored()!.Xml).Disks.Count());
+        Assert.Equal(isRegistered, site.Stored()!.Xml.Contains("<controller"));
+        Assert.DoesNotContain("watchdog", site.Stored()!.Xml);
+    }
+
+    [Theory]
     [InlineData("block", null)]
     [InlineData("file", "native")]
     public void Native_AIO_does_not_follow_a_disk_that_has_left_its_device(string type, string? expected)

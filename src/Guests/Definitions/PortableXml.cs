@@ -71,6 +71,19 @@ static class PortableXml
         }
     }
 
+    /// <summary>Ignores what libvirt changes for a new disk: it sorts the disks, and adds a controller if none has room.</summary>
+    public static bool DifferOnlyInLayout(DomainXml portable, DomainXml other)
+    {
+        static string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
+        {
+            var disks = copy.Disks.OrderBy(disk => disk.Target, StringComparer.Ordinal).Select(disk => disk.Element).ToList();
+            copy.Root.Elements("devices").Elements("controller").Concat(disks).Remove();
+            copy.Root.Element("devices")!.Add(disks);
+        }));
+
+        return PrintOf(portable) == PrintOf(other);
+    }
+
     /// <summary>Removes what belongs to one run, and keeps libvirt from deleting the TPM of a transient domain.</summary>
     public static void Clean(DomainXml domain)
     {

@@ -96,13 +96,13 @@ sealed class Registration(
         return notes.AddTo(guest.Describe());
     }
 
-    /// <summary>Copies one disk from libvirt's definition to the pool's, or removes it. Other edits stay unsaved.</summary>
+    /// <summary>Copies one disk from libvirt's definition to the pool's, or removes it. The user's other edits stay unsaved.</summary>
     public async Task<RegisteredGuest> SetDiskAsync(RegisteredGuest guest, string target, GuestNotes notes)
     {
         var (domain, before) = (await local.ReadAsync($"{guest.Uuid}"), guest.Valid.Revision);
         var portable = await sources.MakePortableAsync(domain, guest.Definition);
         var disk = portable.Disks.FirstOrDefault(one => one.Target == target);
-        DomainXml Changed(RegisteredGuest now) => WithDisk(now, target, disk, PortableXml.RevisionOf(domain));
+        DomainXml Changed(RegisteredGuest now) => WithDisk(now, portable, target, PortableXml.RevisionOf(domain));
         if (PortableXml.Fingerprint(Changed(guest)) != PortableXml.Fingerprint(portable))
         {
             await gate.RequireAcceptedAsync(Changed(guest));
@@ -179,15 +179,19 @@ sealed class Registration(
             : PortableXml.WritableDisks(portable).Select(disk => found.GetValueOrDefault(disk.Target).Node).FirstOrDefault();
     }
 
-    /// <param name="revision">The revision of the definition that the disk comes from.</param>
-    static DomainXml WithDisk(RegisteredGuest guest, string target, DomainDisk? disk, string? revision)
+    /// <param name="source">The definition that the disk comes from.</param>
+    /// <param name="revision">Its revision.</param>
+    static DomainXml WithDisk(RegisteredGuest guest, DomainXml source, string target, string? revision)
     {
+        var disk = source.Disks.FirstOrDefault(one => one.Target == target);
         var old = guest.Definition.Disks.FirstOrDefault(one => one.Target == target);
         if (revision != guest.Valid.Revision && old is not null && (disk is null || PortableXml.ImageOf(old) != PortableXml.ImageOf(disk)))
         {
             throw Refusal.Conflict($"{target} was changed only on this host, whose definition of guest '{guest.Name}' is older than the "
                 + "pool's. Change the pool's with 'spm guest register --file'.");
         }
-        return PortableXml.Edit(guest.Definition, copy => PortableXml.SetDisk(copy, target, disk));
+        var changed = PortableXml.Edit(guest.Definition, copy => PortableXml.SetDisk(copy, target, disk));
+        var isOnlyEdit = revision == guest.Valid.Revision && disk is not null && PortableXml.DifferOnlyInLayout(changed, source);
+        return isOnlyEdit ? source : changed;
     }
 }
