@@ -187,6 +187,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int lchown(string path, uint user, uint group);
 
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int lremovexattr(string path, string name);
+
     [LibraryImport("libc", SetLastError = true)]
     public static partial long lseek(int descriptor, long offset, int whence);
 

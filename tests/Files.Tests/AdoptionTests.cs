@@ -47,6 +47,17 @@ public sealed class AdoptionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_former_owner_loses_access_to_the_file()
+    {
+        var file = Image("disk", "raw");
+        Tool.Run("chown", "65534:65534", file);
+
+        var made = await spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", "taken", Adopt: file));
+
+        Assert.Equal(Tool.Run("stat", "-c", "%u:%g 660", share.Path), Tool.Run("stat", "-c", "%u:%g %a", share.FileOf(made.Volume)));
+    }
+
+    [Fact]
     public async Task What_may_not_be_taken_stays_as_it_is()
     {
         var (good, empty, outside) = (Image("good", "qcow2"), share.Beside("free/empty"), share.Beside("outside"));
@@ -55,6 +66,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         File.CreateSymbolicLink(share.Beside("free/link"), good);
         Directory.CreateSymbolicLink(share.Beside("free/folder"), share.Beside(""));
         Qemu.Run("qemu-img", "create", "-q", "-f", "qcow2", "-b", good, "-F", "qcow2", share.Beside("free/overlay"));
+        Tool.Run("ln", Image("linked", "raw"), share.Beside("safety-copy"));
         var before = Tool.Run("find", share.Beside("free"), share.Path, "-printf", "%p %i %n %m %s %T@\n", "-name", "use", "-prune");
 
         foreach (var (path, format, size, why) in ((string, string, long, string)[])[
@@ -64,7 +76,7 @@ public sealed class AdoptionTests : IAsyncLifetime
             (share.Beside("free"), "cow", 0, "not under any directory"),
             (empty, "raw", 0, "empty"), (share.Beside("free/none"), "raw", 0, "does not exist"), (good, "raw", 0, "another image format"),
             (good, "cow", 64 * MiB, "was requested"),
-            (share.Beside("free/overlay"), "cow", 0, "backing file"),
+            (share.Beside("free/overlay"), "cow", 0, "backing file"), (share.Beside("free/linked"), "raw", 0, "other hard links"),
         ])
         {
             var refusal = await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, size, format, null, Adopt: path)));

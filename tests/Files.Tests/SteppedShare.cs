@@ -51,6 +51,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public Task AdoptAsync(string outside, string to) => Change($"adopt {to}", () => inner.AdoptAsync(outside, to));
 
+    public Task OwnAsync(string path) => Change($"own {path}", () => inner.OwnAsync(path));
+
     public Task ForgetAsync(string outside, string taken) => Change($"forget {taken}", () => inner.ForgetAsync(outside, taken));
 
     public Task RemoveAsync(string path) => Change($"remove {path}", () => inner.RemoveAsync(path));

@@ -49,7 +49,8 @@ sealed class AdoptedFile : IAsyncDisposable
     {
         await term.Share.MoveAsync(path, to);
         path = to;
-        // A qcow2 file keeps its length. The call also gives the file to the domain's owner.
+        await term.Share.OwnAsync(to);
+        // A qcow2 file keeps its length. The call also sets the file's mode.
         await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.StatAsync(to))!.SizeBytes);
     }
 
@@ -78,8 +79,8 @@ sealed class AdoptedFile : IAsyncDisposable
         DiskBytes = await SourceHeader.ReadAsync(image, isRaw ? DiskFormat.Raw : DiskFormat.Qcow2) switch
         {
             SourceCheck.Whole { Doubt: not null } => throw Refusal.Conflict(
-                $"cannot adopt {outside} as raw: it starts with the header of another image format. If it is such an image, "
-                    + "specify --format. If a guest wrote that header to a raw disk, copy it with 'spm volume import'."),
+                $"cannot adopt {outside} as raw: it starts with the header of another image format, or is shorter than its partition "
+                    + "table. If it is such an image, specify --format. If it is a complete raw disk, copy it with 'spm volume import'."),
             SourceCheck.Whole whole when !isRaw && whole.VirtualSizeBytes % CowSizes.CapacityGranularityBytes != 0 => throw Refusal.Conflict(
                 $"cannot adopt {outside}: its virtual size of {whole.VirtualSizeBytes} bytes is not a multiple of "
                     + $"{CowSizes.CapacityGranularityBytes}. Enlarge it with 'qemu-img resize', or import it."),

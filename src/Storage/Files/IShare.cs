@@ -63,6 +63,9 @@ interface IShare : IDisposable
     /// <exception cref="Refusal">The file is not in an allowed directory, or cannot be linked.</exception>
     Task AdoptAsync(string outside, string to);
 
+    /// <summary>Gives an adopted file to the domain's owner, and removes the access that its ACL has granted to others.</summary>
+    Task OwnAsync(string path);
+
     /// <summary>Removes an adopted file's old name, if that name still refers to the volume's file.</summary>
     Task ForgetAsync(string outside, string taken);
 

@@ -17,13 +17,21 @@ internal sealed unsafe class AllowedPaths(string list)
     /// </summary>
     /// <returns>0 on success; otherwise the errno.</returns>
     /// <exception cref="Refusal">The file may not be adopted.</exception>
-    public int Link(string file, string name) => WithAllowed(file, opened =>
-        Libc.linkat(Libc.AT_FDCWD, opened, Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError());
+    public int Link(string file, string name) => WithAllowed(file, (opened, links) =>
+    {
+        if (links > 1)
+        {
+            throw Refusal.Conflict($"cannot adopt {file}: it has other hard links, which would change with the disk. Use "
+                + "'spm volume import' to copy it.");
+        }
+        return Libc.linkat(Libc.AT_FDCWD, opened, Libc.AT_FDCWD, name, Libc.AT_SYMLINK_FOLLOW) == 0 ? 0 : Marshal.GetLastPInvokeError();
+    });
 
     /// <exception cref="Refusal">The file is outside the allowed directories, or belongs to a domain.</exception>
-    public void Require(string file) => WithAllowed(file, _ => 0);
+    public void Require(string file) => WithAllowed(file, (_, _) => 0);
 
-    int WithAllowed(string file, Func<string, int> use)
+    /// <param name="use">Gets a path of the open file, and its number of hard links.</param>
+    int WithAllowed(string file, Func<string, uint, int> use)
     {
         if (!Path.IsPathRooted(file) || file.Split('/').Any(part => part is ".." or "."))
         {
@@ -55,7 +63,7 @@ internal sealed unsafe class AllowedPaths(string list)
                 throw Refusal.Conflict($"cannot adopt {file}: it belongs to the storage domain in {domain}, which would lose it. "
                     + "Use 'spm volume create --from' to copy a volume.");
             }
-            return use($"/proc/self/fd/{opened}");
+            return use($"/proc/self/fd/{opened}", status.Links);
         }
         finally
         {

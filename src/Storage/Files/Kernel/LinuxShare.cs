@@ -183,6 +183,13 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         };
     });
 
+    public Task OwnAsync(string path) => threads.RunAsync(() =>
+    {
+        // Both calls fail where they do not apply: without an ACL, or for a node that is not root and so has to own the file already.
+        _ = Libc.lremovexattr(At(path), "system.posix_acl_access");
+        return StatusOf($"{Path}/.") is { } owner && Libc.lchown(At(path), owner.User, owner.Group) == 0;
+    });
+
     public Task ForgetAsync(string outside, string taken) => ChangeAsync(outside,
         $"the volume was created, but the file's old name {outside} was not removed; remove it manually", () =>
     {
