@@ -39,6 +39,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             }
             var disks = OvfDisk.AllOf(IsUnpacked ? file : Descriptor());
             var disk = Choose(disks);
+            if (disk.IsParent)
+            {
+                Warn($"'{disk.File}' in {name} is a snapshot, so the disk lacks the changes that were made after it");
+            }
             hasNamesake = disks.Exists(other => other.File == disk.File && other.Href != disk.Href);
             var manifest = IsUnpacked ? Find(Path.ChangeExtension(Path.GetFileName(path), ".mf")) : OfType(".mf").FirstOrDefault().Value;
             using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);

@@ -11,10 +11,14 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
 {
     public string File => Path.GetFileName(Uri.UnescapeDataString(Href));
 
+    /// <summary>Another disk of the descriptor holds the changes since this one, which is thus a snapshot.</summary>
+    public bool IsParent { get; init; }
+
     public static List<OvfDisk> AllOf(Stream descriptor)
     {
         var elements = OvfText.Load(descriptor).Descendants().ToLookup(element => element.Name.LocalName);
         var (byId, byHref) = (elements["File"].ToLookup(one => Value(one, "id")), elements["File"].ToLookup(one => Value(one, "href")));
+        var parents = elements["Disk"].Select(disk => Value(disk, "parentRef")).OfType<string>().ToHashSet();
         return
         [
             .. from disk in elements["Disk"]
@@ -25,7 +29,10 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
                select new OvfDisk(
                    href, FormatOf(disk, href), Value(file, "compression") is not (null or "identity"), Value(file, "chunkSize") is not null,
                    long.TryParse(Value(file, "size"), out var bytes) ? bytes : null,
-                   Value(disk, "parentRef") is not null && Value(disk, "volume-format") is null),
+                   Value(disk, "parentRef") is not null && Value(disk, "volume-format") is null)
+               {
+                   IsParent = parents.Contains(reference) || parents.Contains(Value(disk, "diskId") ?? ""),
+               },
         ];
     }
 

@@ -36,6 +36,15 @@ public sealed class OvaArchiveTests : IDisposable
     public async Task The_disk_is_the_member_that_the_descriptor_means(string files, string members, string expected) =>
         Assert.Equal(expected, await ExtractFirstDiskAsync(files, members));
 
+    [Fact]
+    public void A_disk_that_another_one_is_based_on_is_a_snapshot()
+    {
+        const string Descriptor = "<Envelope><File href='i/base'/><File href='i/top'/><Disk fileRef='i/base' parentRef=''/>"
+            + "<Disk fileRef='i/top' parentRef='i/base'/></Envelope>";
+
+        Assert.Equal([true, false], OvfDisk.AllOf(new MemoryStream(Encoding.UTF8.GetBytes(Descriptor))).Select(disk => disk.IsParent));
+    }
+
     /// <summary>Each disk's content is the name of its member.</summary>
     async Task<string> ExtractFirstDiskAsync(string files, string members)
     {
