@@ -13,6 +13,7 @@ public sealed class GuestArchiveTests : IDisposable
         Disks = [new("vda", GuestWorld.Disk, "1", "monday", "db-d15cd15c.qcow2")],
     };
 
+    readonly BackupOrigins noDomains = new(() => Task.FromResult<HashSet<string>>([]));
     readonly string directory = Directory.CreateTempSubdirectory("spm-archives-").FullName;
 
     public void Dispose() => Directory.Delete(directory, recursive: true);
@@ -50,11 +51,24 @@ public sealed class GuestArchiveTests : IDisposable
         var newest = Write("tuesday", number: 2, DateTimeOffset.UnixEpoch.AddYears(50));
         var catalog = new BackupCatalog(directory, Linux.ImageFile.Open);
         async Task<string> FindAsync(string guest, string? checkpoint) =>
-            (await GuestArchives.FindAsync(catalog, guest, checkpoint, new(() => Task.FromResult<HashSet<string>>([])))).Stored.File;
+            (await GuestArchives.FindAsync(catalog, guest, checkpoint, noDomains)).Stored.File;
 
         Assert.StartsWith(newest.Folder, await FindAsync("vm", null));
         Assert.EndsWith("monday, tuesday.", (await Assert.ThrowsAsync<Refusal>(() => FindAsync("vm", "friday"))).Message);
         Assert.EndsWith("It has: vm.", (await Assert.ThrowsAsync<Refusal>(() => FindAsync("VM", null))).Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_damaged_archive_keeps_an_older_one_from_passing_as_the_newest(bool byUuid)
+    {
+        Write("monday", number: 1, DateTimeOffset.UnixEpoch);
+        File.WriteAllBytes(GuestArchives.PathOf(Write("tuesday", number: 2, DateTimeOffset.UnixEpoch).Folder, "vm"), []);
+        var (catalog, guest) = (new BackupCatalog(directory, Linux.ImageFile.Open), byUuid ? $"{archive.Definition.Uuid}" : "vm");
+
+        await Assert.ThrowsAsync<Refusal>(() => GuestArchives.FindAsync(catalog, guest, null, noDomains));
+        Assert.Equal("monday", (await GuestArchives.FindAsync(catalog, guest, "monday", noDomains)).Stored.Checkpoint);
     }
 
     static string Summary(GuestArchive read) =>

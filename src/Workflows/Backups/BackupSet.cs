@@ -94,6 +94,8 @@ static class BackupSet
         }
         var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
+        // The user may have copied the checkpoint's folder, and not completely.
+        wanted = catalog.WithId(wanted.Manifest.Image, wanted.Manifest.Id).Prepend(wanted).MaxBy(one => catalog.ProblemOf(one) is null)!;
         if (checkpoint is null)
         {
             await origins.RequireOneAsync($"'{wanted.Disk}'", found.ConvertAll(BackupOrigins.Checkpoint.Of));

@@ -132,7 +132,7 @@ static class GuestArchives
     public static async Task<(StoredArchive Stored, GuestArchive Archive)> FindAsync(
         BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins)
     {
-        var own = catalog.ArchiveFiles.Where(file => IsOf(file, guest, catalog)).ToList();
+        var own = FilesOf(catalog, guest);
         var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Open(catalog, file)).ToList();
         if (found is [])
         {
@@ -158,14 +158,24 @@ static class GuestArchives
     static DateTimeOffset DateOf(StoredArchive archive, BackupCatalog catalog) =>
         archive.TakenIn(catalog) ?? File.GetLastWriteTimeUtc(archive.File);
 
-    static bool IsOf(string file, string guest, BackupCatalog catalog)
+    /// <remarks>A damaged archive has no UUID, so it counts for every guest that has had its name.</remarks>
+    static List<string> FilesOf(BackupCatalog catalog, string guest)
+    {
+        if (!Guid.TryParse(guest, out var uuid))
+        {
+            return catalog.ArchiveFiles.FindAll(file => IsNamed(file, guest));
+        }
+        var names = In(catalog).Where(archive => archive.Uuid == uuid).Select(archive => archive.Name).ToHashSet();
+        bool MayBeOwn(string file) => names.Contains(NameOf(file)) || NameOf(file).EndsWith($".{uuid}", StringComparison.Ordinal);
+
+        return catalog.ArchiveFiles.FindAll(file =>
+            IsNamed(file, guest) || (catalog.IndexOf(file) is { } archive ? archive.Uuid == uuid : MayBeOwn(file)));
+    }
+
+    static bool IsNamed(string file, string guest)
     {
         var name = NameOf(file);
-        if (name == guest || name.StartsWith($"{guest}.", StringComparison.Ordinal) && Guid.TryParse(name[(guest.Length + 1)..], out _))
-        {
-            return true;
-        }
-        return Guid.TryParse(guest, out var uuid) && catalog.IndexOf(file)?.Uuid == uuid;
+        return name == guest || name.StartsWith($"{guest}.", StringComparison.Ordinal) && Guid.TryParse(name[(guest.Length + 1)..], out _);
     }
 
     static (StoredArchive Stored, GuestArchive Archive) Open(BackupCatalog catalog, string file)

@@ -18,7 +18,9 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     public static async Task<GuestSource> FindAsync(WorkflowContext context, string place, string guest, string? checkpoint, string? url)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(place == "" ? "." : place));
-        if (File.Exists(GuestArchives.PathOf(path, guest)) && Path.GetDirectoryName(path) is { } parent)
+        var isCheckpoint = Guid.TryParse(guest, out _) && Directory.Exists(path)
+            ? BackupManifest.FilesIn(path, $"*{GuestArchives.Suffix}").Any() : File.Exists(GuestArchives.PathOf(path, guest));
+        if (isCheckpoint && Path.GetDirectoryName(path) is { } parent)
         {
             // The increments in a checkpoint's folder depend on its siblings.
             (path, checkpoint) = (parent, checkpoint ?? Path.GetFileName(path));

@@ -22,6 +22,20 @@ public sealed class BackupEntryTests : IDisposable
         Assert.Equal(".pre-upgrade", Assert.Single(Catalog().All).Manifest.Checkpoint);
     }
 
+    [Theory]
+    [InlineData("monday", "monday.bak")]
+    [InlineData("monday.bak", "monday")]
+    public async Task An_incomplete_copy_of_a_checkpoint_does_not_block_the_other(string intact, string incomplete)
+    {
+        Write($"{Backups}/monday");
+        Tool.Run("cp", "-a", $"{Backups}/monday", $"{Backups}/monday.bak");
+        File.Delete($"{Backups}/{incomplete}/{Name}.qcow2");
+
+        var chain = await BackupSet.ChainInAsync(Catalog(), "db", null, Samples.Attached(), default);
+
+        Assert.Equal($"{Backups}/{intact}/{Name}.qcow2", Assert.Single(chain));
+    }
+
     [Fact]
     public void An_increment_whose_manifest_has_lost_its_base_is_unreadable()
     {

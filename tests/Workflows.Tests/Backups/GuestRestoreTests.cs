@@ -55,6 +55,17 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_guest_is_found_by_its_UUID_in_the_folder_of_an_increment()
+    {
+        await world.BackUpAsync(world.Nightly("tue"));
+
+        var source = await GuestSource.FindAsync(new TestCommand(world.Nodes).Context, $"{world.Backups}/tue", $"{guest.Uuid}", null, null);
+
+        await source.VerifyAsync();
+        Assert.All(source.Archive.Disks, disk => Assert.Equal("mon", source.ManifestOf(disk)!.Since));
+    }
+
+    [Fact]
     public async Task The_disks_of_a_failed_restore_are_named_and_go_when_a_newer_backup_is_restored()
     {
         await FailSecondUploadAsync(context => world.RestoreAsync("vm", "other", null, context));
