@@ -12,6 +12,8 @@ public sealed partial class VolumeExport
 
     bool INbdExport.ReadOnly => !advertisesWrites;
 
+    bool INbdExport.AcceptsWrites => !readOnly;
+
     // QEMU aborts if it reads beyond the size that was advertised to it.
     long ILiveVolume.AddressableBytes => options.AnnouncedBytes;
 

@@ -60,14 +60,17 @@ sealed class SocketClients
         }
     }
 
-    /// <returns>Display names of the connected clients, and of those that are still running but have not reconnected.</returns>
-    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected)
+    /// <returns>The pids of the clients that are still running but have not reconnected.</returns>
+    public IReadOnlyList<int> Absent()
     {
         lock (guard)
         {
-            return [.. connected.Concat(absent.Where(process => process.IsAlive).Select(process => process.Pid)).Distinct().Select(Name)];
+            return [.. absent.Where(process => process.IsAlive).Select(process => process.Pid)];
         }
     }
+
+    /// <returns>Display names of the connected clients and of the absent ones.</returns>
+    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected) => [.. connected.Union(Absent()).Select(Name)];
 
     static string Name(int pid)
     {

@@ -38,6 +38,39 @@ public sealed class SocketClientsTests
         Assert.Equal(["lun", "s"], Directory.GetFileSystemEntries(Path.GetDirectoryName(path)!).Select(Path.GetFileName).Order());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("suite", "local")]
+    public async Task R10_a_second_process_may_only_read_while_the_first_has_the_disk(bool isFirstAbsent)
+    {
+        Tool.Needs("qemu-io");
+        using var scratch = new ScratchFile(0);
+        var (path, server) = (scratch.Beside("s"), new UnixVolumeServer { KeepsClients = true });
+        bool Succeeds(params string[] arguments) =>
+            Tool.Try("qemu-io", ["-f", "raw", .. arguments, $"nbd+unix:///v?socket={path}"]).Code == 0;
+        var life = server.Serve(path, Export());
+        using var guest = new NbdClient(path);
+        await guest.EnterAsync();
+        if (isFirstAbsent)
+        {
+            await life.DisposeAsync();
+            life = server.Serve(path, Export());
+        }
+        await using var served = life;
+
+        Assert.Equal((false, true), (Succeeds("-c", "write 0 512"), Succeeds("-r", "-c", "read 0 512")));
+
+        guest.Dispose();
+        using (var again = new NbdClient(path))
+        {
+            await again.EnterAsync(structured: false);
+            await again.RequestAsync(command: 1, cookie: 1, offset: 0, length: 512, data: new byte[512]);
+            Assert.Equal(0u, (await again.SimpleReplyAsync()).Error);
+        }
+        Assert.True(Succeeds("-c", "write 0 512"));
+    }
+
     [Fact]
     public void A_process_of_a_former_life_that_has_ended_has_nothing_open()
     {

@@ -17,6 +17,9 @@ public interface INbdExport
 
     bool ReadOnly { get; }
 
+    /// <summary>False also for an export that only announces writes, because it may accept them later.</summary>
+    bool AcceptsWrites => !ReadOnly;
+
     ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone);
 
     /// <param name="fua">Complete only once the data is durable.</param>

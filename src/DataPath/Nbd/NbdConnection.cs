@@ -14,6 +14,9 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
     int ended;
     volatile bool hasLeft;
 
+    /// <inheritdoc cref="NbdSession.IsReader"/>
+    public bool IsReader { get; init; }
+
     /// <summary>Completes when the connection is closed and none of its requests is in flight.</summary>
     public Task Drained => inFlight.Drained;
 
@@ -86,7 +89,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         using var timeout = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, gone.Token);
         await orphans.Returned.WaitAsync(either.Token);
-        var session = await new NbdHandshake(stream, export).RunAsync(either.Token);
+        var session = await new NbdHandshake(stream, export, new() { IsReader = IsReader }).RunAsync(either.Token);
         await stream.FlushAsync(either.Token);
         return session;
     }

@@ -15,10 +15,8 @@ namespace OvirtSpm.DataPath.Nbd;
 /// Source: NBD protocol, "Fixed newstyle negotiation". What cannot be answered ends the connection with
 /// <see cref="InvalidDataException"/>; everything else gets an error reply and the client may go on.
 /// </remarks>
-internal sealed class NbdHandshake(Stream stream, INbdExport export)
+internal sealed class NbdHandshake(Stream stream, INbdExport export, NbdSession session)
 {
-    readonly NbdSession session = new();
-
     /// <returns>Null if the client aborted the negotiation.</returns>
     /// <exception cref="InvalidDataException">The peer does not speak the protocol.</exception>
     /// <exception cref="EndOfStreamException">The peer is gone.</exception>
@@ -111,7 +109,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
 
         var reply = new byte[session.NoZeroes ? 10 : 134];
         BinaryPrimitives.WriteUInt64BigEndian(reply, (ulong)sizeBytes);
-        BinaryPrimitives.WriteUInt16BigEndian(reply.AsSpan(8), (ushort)NbdSession.Flags(export, session.StructuredReplies));
+        BinaryPrimitives.WriteUInt16BigEndian(reply.AsSpan(8), (ushort)session.Flags(export));
         await stream.WriteAsync(reply, stop);
     }
 
@@ -152,7 +150,7 @@ internal sealed class NbdHandshake(Stream stream, INbdExport export)
         var description = new byte[12];
         BinaryPrimitives.WriteUInt16BigEndian(description, (ushort)NbdInfo.Export);
         BinaryPrimitives.WriteUInt64BigEndian(description.AsSpan(2), (ulong)sizeBytes);
-        BinaryPrimitives.WriteUInt16BigEndian(description.AsSpan(10), (ushort)NbdSession.Flags(export, session.StructuredReplies));
+        BinaryPrimitives.WriteUInt16BigEndian(description.AsSpan(10), (ushort)session.Flags(export));
         await ReplyAsync(option, NbdOptionReply.Info, description, stop);
 
         if (wanted.Contains(NbdInfo.Name))

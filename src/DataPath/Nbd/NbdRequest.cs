@@ -39,7 +39,7 @@ internal readonly record struct NbdRequest(NbdCommandFlags Flags, NbdCommand Com
             return NbdError.None;
         }
 
-        if (Changes && export.ReadOnly)
+        if (Changes && (export.ReadOnly || session.IsReader))
         {
             return NbdError.NotPermitted;
         }

@@ -257,12 +257,31 @@ public sealed class NbdServer : IAsyncDisposable
             socket.SendBufferSize = SendBufferBytes;
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
-            var connection = new NbdConnection(client.Stream, export, options, orphans);
+            var connection = new NbdConnection(client.Stream, export, options, orphans) { IsReader = HasOtherWriter(client.Process) };
             clients.Add(connection, client);
             options.ClientsChanged?.Invoke(Processes());
             // Run outside this lock, and without the activating caller's execution context, which every await would have to restore.
             ThreadPool.UnsafeQueueUserWorkItem(state => _ = ServeAsync(connection, client, ended), null);
         }
+    }
+
+    /// <summary>R10: QEMU's image lock does not work over NBD, so a process that comes second gets a read-only export.</summary>
+    bool HasOtherWriter(int process)
+    {
+        if (options.AbsentClients is null || !export.AcceptsWrites)
+        {
+            return false;
+        }
+
+        var writers = clients.Where(pair => !pair.Key.IsReader && !IsClosedByPeer(pair.Value.Socket)).Select(pair => pair.Value.Process)
+            .Concat(options.AbsentClients()).ToList();
+        if (writers is [] || writers.Contains(process))
+        {
+            return false;
+        }
+
+        options.Logger.LogWarning("Process {Process} may only read {Path}, which process {Writer} has.", process, SocketPath, writers[0]);
+        return true;
     }
 
     async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)

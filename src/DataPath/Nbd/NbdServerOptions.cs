@@ -39,6 +39,11 @@ public sealed record NbdServerOptions
     /// </summary>
     public Action<IReadOnlyList<int>>? ClientsChanged { get; init; }
 
+    /// <summary>
+    /// Returns the processes that have lost their connection and may return. If this is set, only one process at a time may write.
+    /// </summary>
+    public Func<IReadOnlyList<int>>? AbsentClients { get; init; }
+
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
     internal void Failed(INbdExport export, Exception problem) =>

@@ -9,12 +9,15 @@ internal sealed class NbdSession
 
     public bool BaseAllocation { get; set; }
 
-    public static NbdTransmissionFlags Flags(INbdExport export, bool structured) =>
+    /// <summary>The client may only read, even if the export is writable.</summary>
+    public bool IsReader { get; init; }
+
+    public NbdTransmissionFlags Flags(INbdExport export) =>
         NbdTransmissionFlags.HasFlags | NbdTransmissionFlags.SendFlush | NbdTransmissionFlags.SendFua
         // Multi-conn is safe: a flush covers the acknowledged writes of all connections, and reads are never cached.
         | NbdTransmissionFlags.CanMultiConn
-        | (structured ? NbdTransmissionFlags.SendDf : 0)
-        | (export.ReadOnly
+        | (StructuredReplies ? NbdTransmissionFlags.SendDf : 0)
+        | (export.ReadOnly || IsReader
             ? NbdTransmissionFlags.ReadOnly
             : NbdTransmissionFlags.SendTrim | NbdTransmissionFlags.SendWriteZeroes | NbdTransmissionFlags.SendFastZero);
 }
