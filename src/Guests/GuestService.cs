@@ -36,6 +36,9 @@ sealed class GuestService(
     /// <summary>Finds a volume that is active only for reading, where <c>volumeOfSocket</c> finds only writable ones.</summary>
     public Func<string, VolumeKey?> ReadOnlyVolumeAt { get; init; } = _ => null;
 
+    /// <summary>Recognizes the path of a volume that is no longer active.</summary>
+    public Func<string, VolumeKey?> LostVolumeAt { get; init; } = _ => null;
+
     /// <summary>The space from which guests may take headroom.</summary>
     public Func<long> SpareBytes { get; init; } = () => 0;
 
@@ -294,6 +297,7 @@ sealed class GuestService(
         var watch = new GuestWatch(monitor, Find, requests, storage, rule, clock, instruments, options)
         {
             FindReadOnly = node => node.OpenPath is { } path ? ReadOnlyVolumeAt(path) : null,
+            FindLost = node => node.OpenPath is { } path ? LostVolumeAt(path) : null,
         };
         watch.Changed += new GuestPauses(name, clock, History).OnChanged;
         return new MonitoredGuest(name, qmp, watch, DescribeGrowth, GrowsAlone, log);

@@ -15,6 +15,9 @@ public sealed partial class GuestWatch
     /// <summary>Finds the volumes that are active only for reading. They are never extended, but are probed after an error.</summary>
     public Func<NodeDescription, VolumeKey?> FindReadOnly { get; init; } = _ => null;
 
+    /// <summary>Recognizes a volume of the pool that is no longer active. Its guest's policy still applies.</summary>
+    public Func<NodeDescription, VolumeKey?> FindLost { get; init; } = _ => null;
+
     private TimeSpan Now => clock.GetElapsedTime(0);
 
     // With the kill policy, the time in which a guest may be resumed counts from the last poll that saw it running, so frequent polls lose
@@ -57,7 +60,8 @@ public sealed partial class GuestWatch
         // R11: a guest must not retry its writes on a volume that this host may only read.
         if (FindReadOnly(top) is { } readable)
             return device.ReadOnly ? readable : null;
-        return lastPoll.BackingOf(nodeName).Select(layer => findVolume(layer) ?? FindReadOnly(layer)).FirstOrDefault(key => key.HasValue);
+        return FindLost(top)
+            ?? lastPoll.BackingOf(nodeName).Select(layer => findVolume(layer) ?? FindReadOnly(layer)).FirstOrDefault(key => key.HasValue);
     }
 
     /// <summary>A pause whose error was missed can be judged once the sizes of the disks are known.</summary>
@@ -260,7 +264,8 @@ public sealed partial class GuestWatch
         killing = true;
         killed = $"killed by its policy: it was paused on a storage error for {pausedFor.TotalSeconds:0} s";
         instruments.Kills.Add(1);
-        // R16: the failed requests are queued in the guest's device, not in the storage, so quitting does not wait for them.
+        // R16: the failed requests are queued in the guest's device, not in the storage, so quitting does not wait for them. It
+        // waits only for the reconnect delay of a lost NBD socket.
         Begin(async () =>
         {
             await current.KillAsync(stop);

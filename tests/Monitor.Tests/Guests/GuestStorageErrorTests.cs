@@ -21,6 +21,7 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     private readonly GuestWatch watch;
     private readonly GuestDouble.Disk disk, foreign;
     private readonly Task running;
+    private bool isLost;
 
     public GuestStorageErrorTests()
     {
@@ -35,8 +36,11 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
         (disk, foreign) = (guest.Add("disk", $"/run/spm/{Key.Domain:D}/{Key.Volume:D}.sock", 200), guest.Add("other", "/elsewhere.sock", 200));
         spm.Allocated[Key] = 200;
         spm.Grown = (_, bytes) => disk.AllocatedBytes = bytes;
-        watch = new(guest.Server, node => node.NbdSocketPath is { } path ? SocketNames.KeyOf(path) : null, spm, storage,
-            input => new(input.AllocatedBytes + 100, input.AllocatedBytes - 40), clock, new(meter));
+        watch = new(guest.Server, node => isLost ? null : SocketNames.KeyOf(node.NbdSocketPath ?? ""), spm, storage,
+            input => new(input.AllocatedBytes + 100, input.AllocatedBytes - 40), clock, new(meter))
+        {
+            FindLost = node => SocketNames.KeyOf(node.NbdSocketPath ?? ""),
+        };
         running = watch.RunAsync(stop.Token);
         guest.Acts.Clear();
     }
@@ -64,6 +68,19 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
             (watch.State.IsPausedOnError, watch.State.Disks[0].Failed, watch.State.RunStatus, watch.State.Detail));
         Assert.Equal((1, 1), (counted["spm_guest_pauses storage"], counted["spm_guest_resumes storage"]));
         Assert.Equal(0, counted["spm_guest_resumes space"]);
+    }
+
+    [Fact]
+    public void The_policy_applies_to_a_guest_that_lost_its_volume_before_it_paused()
+    {
+        watch.Use(new(ResumeBehavior.Kill, TimeSpan.FromSeconds(20)));
+        isLost = true;
+        Pass(5);
+
+        guest.IoError(disk, nospace: false);
+        Pass(30);
+
+        Assert.Equal(["quit"], guest.Acts);
     }
 
     [Fact]

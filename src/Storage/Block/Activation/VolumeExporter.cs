@@ -22,7 +22,11 @@ sealed class VolumeExporter(
     /// <summary>QEMU runs as a user that may open sockets. Only a manager, such as libvirt, gives it access to block devices.</summary>
     public bool PrefersSockets { get; init; }
 
-    public string SocketOf(Guid volume) => Path.Combine(socketDirectory, $"{volume}.sock");
+    public string SocketOf(Guid volume) => SocketOf(socketDirectory, volume);
+
+    /// <returns>The volume whose socket has this path, whether it is active or not.</returns>
+    public static Guid? VolumeOfSocket(string socketDirectory, string path) =>
+        Guid.TryParse(Path.GetFileNameWithoutExtension(path), out var volume) && path == SocketOf(socketDirectory, volume) ? volume : null;
 
     /// <inheritdoc cref="IVolumeServer.FormerUsers"/>
     public IReadOnlyList<string> FormerUsers(Guid volume) => server.FormerUsers(SocketOf(volume));
@@ -56,7 +60,8 @@ sealed class VolumeExporter(
         var onSocket = route == DataRoute.Socket || route == DataRoute.Default && PrefersSockets && !again;
         // A device has a fixed size, and a flat volume's maximum rises with each internal snapshot.
         onSocket |= volume.Slot?.IsFlat() == true;
-        onSocket |= again && Mapped?.Has(group, group.Find(volume.Name)!) == false && FormerUsers(volume.Uuid) is not [];
+        // R10: a QEMU that has lost the socket must either return to it, or keep every other writer out.
+        onSocket |= (again || !readOnly) && Mapped?.Has(group, group.Find(volume.Name)!) == false && FormerUsers(volume.Uuid) is not [];
         if (!onSocket && Mapped is { } mapped && group.Find(volume.Name) is { } lv
             && mapped.Wants(group, lv, suitsMap && (!again || mapped.Has(group, lv) && FormerUsers(volume.Uuid) is [])))
         {
@@ -98,6 +103,8 @@ sealed class VolumeExporter(
     public static long SizeOf(VolumeInfo volume, VolumeGroup group) => Math.Max(
         DomainView.LimitBytes(volume, group.ExtentSizeBytes),
         volume.Slot.IsFlatCow() ? CowSizes.MaximumBytes(DomainLimits.LargestDiskBytes, group.ExtentSizeBytes) : 0);
+
+    static string SocketOf(string directory, Guid volume) => Path.Combine(directory, $"{volume}.sock");
 
     /// <summary>The end of the data in a volume that is not open; its allocated size if the image does not reveal it.</summary>
     async ValueTask<long> WrittenAsync(VolumeInfo volume, SegmentTable table)

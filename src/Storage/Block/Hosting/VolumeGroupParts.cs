@@ -61,6 +61,7 @@ static class VolumeGroupParts
             SpareBytes = () => growth.SpareBytes,
             ReadOnlyVolumeAt = path => active.FindBySocket(node.Links.Resolve(path)) is { ReadOnly: true } found
                 ? new VolumeKey(domain.Uuid, found.Volume) : null,
+            LostVolumeAt = path => VolumeExporter.VolumeOfSocket(node.Sockets, path) is { } lost ? new VolumeKey(domain.Uuid, lost) : null,
         };
         var exporter = new VolumeExporter(
             domain, maps, active, dataPath.Server(node.GuestGroup),
