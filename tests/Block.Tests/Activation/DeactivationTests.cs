@@ -69,16 +69,19 @@ public sealed class DeactivationTests
     [InlineData("nothing")]
     [InlineData("reduced")]
     [InlineData("created again")]
-    public async Task R10_an_exclusive_volume_returns_to_its_guest_only_with_the_same_extents(string change)
+    public async Task R10_a_volume_returns_to_its_guest_only_with_the_same_extents(string change)
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         var volume = await term.CreateAsync("raw", bytes: 256 << 20);
         var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
         var view = await LunReader.ViewAsync(host.Domain);
-        await WriteStamp.RenewAsync(host.Domain, view, view.Find($"{volume}"), host.Membership, TimeProvider.System, exclusive: true);
+        await WriteStamp.RenewAsync(host.Domain, view, view.Find($"{volume}"), host.Membership, TimeProvider.System);
+        var stamp = await WriteStamp.ReadAsync(host.Domain, view.Find($"{volume}").Tags.Slot!.Value);
         if (change == "reduced")
         {
             await term.Work.ReduceAsync(term.Work.Find($"{volume}"), 128 << 20);
+            // G7: saved memory stays usable.
+            Assert.Equal(stamp, await WriteStamp.ReadAsync(host.Domain, view.Find($"{volume}").Tags.Slot!.Value));
         }
         if (change == "created again")
         {

@@ -158,7 +158,7 @@ sealed class VolumeActivator
             lease = await leases.LeaseForAsync(now, slot, readOnly, exclusive);
             if (!readOnly)
             {
-                await WriteStamp.RenewAsync(domain, view, now, membership, clock, exclusive);
+                await WriteStamp.RenewAsync(domain, view, now, membership, clock);
                 await maps.SetAsync(slot, ActivationMode.ReadWrite, generation);
             }
             if (!membership.IsValid)

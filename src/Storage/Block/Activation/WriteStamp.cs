@@ -5,34 +5,38 @@ namespace OvirtSpm.Storage.Block.Activation;
 /// <summary>G7: a value that changes whenever a host makes a volume writable.</summary>
 /// <remarks>
 /// The stamp is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
-/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID</c>, and <c>x</c> if it is exclusive. A change that is no
-/// activation begins with a word instead of the host id. The host's entry in the activation map covers the write.
+/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID</c>. A change that is no activation begins with a word instead of
+/// the host id. The host's entry in the activation map covers the write. A reduction leaves the content and the stamp as they are, and
+/// copies the stamp to 8 KiB before the end.
 /// </remarks>
 static class WriteStamp
 {
     const int FromEndBytes = 4096, ComparedBytes = 64;
-    const string Exclusive = "x";
 
-    public static Task RenewAsync(
-        PoolDomain domain, DomainView view, VolumeInfo volume, Membership writer, TimeProvider clock, bool exclusive = false)
+    public static Task RenewAsync(PoolDomain domain, DomainView view, VolumeInfo volume, Membership writer, TimeProvider clock)
     {
         var value = $"{writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()} {StateOf(view, volume)}";
-        return WriteAsync(domain.Leases, volume.Tags.Slot!.Value, exclusive ? $"{value} {Exclusive}" : value);
+        return WriteAsync(domain.Leases, volume.Tags.Slot!.Value, value);
     }
 
     /// <summary>Whether nothing has changed the volume since this host last made it writable.</summary>
-    public static async Task<bool> IsLastWriterAsync(PoolDomain domain, DomainView view, VolumeInfo volume, int hostId) =>
-        await ReadWordsAsync(domain, volume) switch
+    public static async Task<bool> IsLastWriterAsync(PoolDomain domain, DomainView view, VolumeInfo volume, int hostId)
+    {
+        var slot = volume.Tags.Slot!.Value;
+        var stamp = await ReadSectorAsync(domain.Leases, OffsetOf(slot));
+        var reduced = await ReadSectorAsync(domain.Leases, CopyOffsetOf(slot));
+        return !stamp.SequenceEqual(reduced) && Encoding.ASCII.GetString(stamp).Split('\n')[0].Split(' ') switch
         {
             // Version 1.1.0 recorded nothing about the volume.
             ["SPM_WRITER", var host, _, _] => host == $"{hostId}",
             ["SPM_WRITER", var host, _, _, var state, ..] => host == $"{hostId}" && state == StateOf(view, volume),
             _ => false,
         };
+    }
 
-    /// <summary>Whether the last writer can have lost the volume at a restart of its node, and may return with unflushed writes.</summary>
-    public static async Task<bool> WasExclusiveAsync(PoolDomain domain, VolumeInfo volume) =>
-        await ReadWordsAsync(domain, volume) is ["SPM_WRITER", _, _, _, _, Exclusive];
+    /// <summary>R10: the freed extents may hold writes that a QEMU has not yet entered in its tables, so it must not return.</summary>
+    public static async Task NoteReductionAsync(ILeaseArea leases, int slot) =>
+        await leases.WriteAsync(CopyOffsetOf(slot), await ReadSectorAsync(leases, OffsetOf(slot)));
 
     public static async Task WriteAsync(ILeaseArea leases, int slot, string value)
     {
@@ -41,19 +45,21 @@ static class WriteStamp
         await leases.WriteAsync(OffsetOf(slot), sector);
     }
 
-    public static async Task<string> ReadAsync(PoolDomain domain, int slot)
-    {
-        var sector = new byte[domain.Leases.SectorSize];
-        await domain.Leases.ReadAsync(OffsetOf(slot), sector);
-        return Convert.ToBase64String(sector, 0, ComparedBytes);
-    }
+    public static async Task<string> ReadAsync(PoolDomain domain, int slot) =>
+        Convert.ToBase64String(await ReadSectorAsync(domain.Leases, OffsetOf(slot)), 0, ComparedBytes);
 
     /// <summary>A volume that is restored, or moved away and back, keeps its name and generation, but gets a new LV.</summary>
     static string StateOf(DomainView view, VolumeInfo volume) =>
         $"{volume.Slot!.Generation}:{view.Group.Find(volume.Name)!.Uuid.ToString()[..6]}";
 
-    static async Task<string[]> ReadWordsAsync(PoolDomain domain, VolumeInfo volume) =>
-        Encoding.ASCII.GetString(Convert.FromBase64String(await ReadAsync(domain, volume.Tags.Slot!.Value))).Split('\n')[0].Split(' ');
+    static async Task<byte[]> ReadSectorAsync(ILeaseArea leases, long offset)
+    {
+        var sector = new byte[leases.SectorSize];
+        await leases.ReadAsync(offset, sector);
+        return sector;
+    }
 
     static long OffsetOf(int slot) => SlotGeometry.LeaseOffsetBytes(slot) + DomainLimits.AlignmentBytes - FromEndBytes;
+
+    static long CopyOffsetOf(int slot) => OffsetOf(slot) - FromEndBytes;
 }

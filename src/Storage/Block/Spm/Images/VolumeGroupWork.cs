@@ -122,11 +122,7 @@ sealed class VolumeGroupWork(
 
     public override async Task ReduceAsync(VolumeInfo volume, long bytes)
     {
-        // R10: the extents may hold writes that a QEMU has not yet entered in its tables, so it must not get the volume back.
-        if (volume.Slot?.Role == VolumeRole.Leaf && await WriteStamp.WasExclusiveAsync(term.Domain, volume))
-        {
-            await RenewVersionAsync(volume);
-        }
+        await WriteStamp.NoteReductionAsync(new FencedArea(term.Domain.Leases, term.Fence), volume.Tags.Slot!.Value);
         var before = term.Volumes.Group.Find(volume.Name);
         await CommitAsync("reduce", volume.Name, draft => draft.Reduce(volume.Name, bytes / ExtentBytes));
         await removal.Freed(before);
