@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using OvirtSpm.Linux;
+using static OvirtSpm.Storage.Files.Kernel.ShareErrors;
 
 namespace OvirtSpm.Storage.Files.Kernel;
 
@@ -360,22 +361,6 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return errno is Errno.ENOENT or Errno.ENOTDIR or Errno.ESTALE ? null : throw new IOException(
             $"{path} cannot be examined: {Errno.Text(errno)}.", errno);
     }
-
-    static MoveOutcome OutcomeOf(int errno, string what) => errno switch
-    {
-        Errno.ENOENT or Errno.ESTALE or Errno.ENOTDIR => MoveOutcome.NotThere,
-        Errno.EEXIST or Errno.ENOTEMPTY => MoveOutcome.InTheWay,
-        _ => throw Failed(errno, what),
-    };
-
-    /// <returns>A refusal if the call certainly had no effect; otherwise an IOException, which means that the outcome is unknown.</returns>
-    static Exception Failed(int errno, string what) => errno switch
-    {
-        Errno.ENOSPC or Errno.EDQUOT => Refusal.NoSpace($"{what}: {Errno.Text(errno)}. Delete volumes, or enlarge the file system."),
-        Errno.EROFS or Errno.EACCES or Errno.EPERM => Refusal.Unavailable(
-            $"{what}: {Errno.Text(errno)}. Mount it read-write, with write access for the user that this program runs as."),
-        _ => new IOException($"{what}: {Errno.Text(errno)}.", errno),
-    };
 
     static ImageEntry Describe(string name, FileStatus status) => new(
         name, (status.Mode & Libc.S_IFMT) switch { Libc.S_IFREG => EntryKind.File, Libc.S_IFDIR => EntryKind.Folder, _ => EntryKind.Other },
