@@ -239,7 +239,7 @@ static class BackupVerbs
             var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
             var volume = await new DiskRestore(context, newest.Manifest, source, parsed.GetValue(alias), format)
             {
-                UpdatesLibvirt = DomainRoute.Current is not null,
+                UpdatesLibvirt = DomainRoute.Current is not null || target?.Url is { } node && ThisHost.IsHere(node),
             }.RunAsync(target, parsed.GetValue(inPlace));
             VolumeOutput.PrintResult("restored", volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);

@@ -125,6 +125,13 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             Fail($"'{BackedUpDisk.Of(twin.Top)}' was not backed up", Refusal.Conflict(
                 "several clones have that name, so their backups would be mixed up. Rename one with 'spm volume rename'."));
         }
+        foreach (var (disk, rival) in selection.Doubles())
+        {
+            selection.Chosen.Remove(disk);
+            Fail($"'{disk.Name}' in domain '{disk.Domain.Node.Name}' was not backed up", Refusal.Conflict(
+                $"'{rival.Name}' in domain '{rival.Domain.Node.Name}' has the same id, as after a restore while a domain was detached. "
+                + "Delete the outdated one."));
+        }
         ReportSkipped(selection);
         await metric.BeginAsync(domains, selection);
         var groups = selection.Groups();

@@ -63,6 +63,23 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     public List<BackupDisk> Twins() => Chosen.FindAll(disk => disk.Domain.Disks.Count(other =>
         other.Top.State == "ready" && BackedUpDisk.Of(other.Top) == BackedUpDisk.Of(disk.Top)) > 1);
 
+    /// <summary>
+    /// The chosen disks whose id another domain has too, as after a lost domain has returned, unless they are clearly the one in use.
+    /// </summary>
+    public List<(BackupDisk Disk, BackupDisk Rival)> Doubles()
+    {
+        static int UseOf(BackupDisk disk) => disk.Top.ActiveOn is not [] ? 2 : Math.Sign(disk.Guests.Count);
+
+        var tops = Chosen.Concat(Skipped.Select(one => one.Disk)).Where(disk => disk.Top.State == "ready" && VolumePart.IsTop(disk.Top))
+            .ToLookup(disk => disk.Top.Disk ?? disk.Top.Image);
+        return
+        [
+            .. from disk in Chosen.Where(disk => VolumePart.IsTop(disk.Top))
+               from rival in tops[disk.Top.Disk ?? disk.Top.Image].Where(one => one.Url != disk.Url && UseOf(one) >= UseOf(disk)).Take(1)
+               select (disk, rival),
+        ];
+    }
+
     /// <summary>H13: the disks of a guest form one group, across domains. So do two guests that share a disk.</summary>
     public List<List<BackupDisk>> Groups()
     {

@@ -111,7 +111,9 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
         var successor = tops.Find(top => top.Alias is not null && top.Alias == backup.Alias && guest.Disks.Contains(top.Disk ?? top.Image)
             && !archive.Disks.Any(disk => source.ManifestOf(disk)!.IsOf(top)));
-        return successor is null || tops.Exists(backup.IsOf) ? backup : backup with { Image = successor.Image, Disk = successor.Disk };
+        // A look at the backup under another name may have taken the lost disk's id.
+        var hasOriginal = tops.Exists(top => backup.IsOf(top) && guest.Disks.Contains(top.Disk ?? top.Image));
+        return successor is null || hasOriginal ? backup : backup with { Image = successor.Image, Disk = successor.Disk };
     }
 
     VolumeReply? Completed(ArchivedDisk disk) => domains.SelectMany(domain => domain.Volumes).FirstOrDefault(volume =>

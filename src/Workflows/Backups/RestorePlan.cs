@@ -43,7 +43,7 @@ abstract record RestorePlan
             throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and its domain {backup.Domain} is "
                 + "not attached. Run the command on a host of that domain, or omit --in-place if the domain is lost.");
         }
-        if (isForeign && alias is not null && alias != backup.Alias && !volumes.Exists(one => one.Alias == backup.Alias))
+        if (isForeign && alias is not null && alias != backup.Alias)
         {
             obstacle ??= "it has another name, and the original's domain is not attached";
         }

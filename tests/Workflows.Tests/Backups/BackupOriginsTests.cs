@@ -34,6 +34,21 @@ public sealed class BackupOriginsTests
     }
 
     [Fact]
+    public async Task A_copy_that_was_renamed_does_not_leave_the_name_to_another_disk()
+    {
+        var (db, unrelated) = (Disk(1, "db"), Disk(2, "db"));
+        var catalog = new BackupCatalog(
+        [
+            Stored(Manifest(db, "mon") with { Domain = "production" }), Stored(Manifest(unrelated, "wed") with { Domain = "staging" }),
+            Stored(Manifest(db with { Alias = "db-test" }, "tue") with { Domain = "staging", After = ["mon"] }),
+        ]);
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => BackupSet.ChainInAsync(catalog, "db", null, Attached("production"), Now));
+
+        Assert.Contains("several disks", refusal.Message);
+    }
+
+    [Fact]
     public async Task No_kind_of_restore_takes_the_backup_of_the_copy_unless_it_is_selected()
     {
         await using var world = await BackupWorld.StartAsync();

@@ -113,6 +113,18 @@ public sealed class BackupSelectionTests
         Assert.Equal(db, Assert.Single(BackupSelection.OfHost([domain], new([]), [], Now).Twins()).Top);
     }
 
+    [Theory]
+    [InlineData(true, "returned")]
+    [InlineData(false, "returned main")]
+    public void Of_two_disks_with_one_id_only_the_one_in_use_is_saved(bool hasGuest, string leftOut)
+    {
+        var main = Survey("main", db) with { Guests = hasGuest ? [Guest(1, "vm", db)] : [] };
+
+        var selection = BackupSelection.OfHost([Survey("returned", db), main], new([Stored(Manifest(db))]), [], Now);
+
+        Assert.Equal(leftOut.Split(' '), selection.Doubles().Select(pair => pair.Disk.Domain.Node.Name));
+    }
+
     [Fact]
     public void A_running_guest_includes_its_disk_in_a_domain_that_watches_no_guest()
     {

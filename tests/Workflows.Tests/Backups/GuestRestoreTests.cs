@@ -47,6 +47,8 @@ public sealed class GuestRestoreTests : IAsyncLifetime
         await world.BackUpAsync(world.Nightly("tue"));
         await world.DeleteAsync(guest);
         var restored = await world.RestoreAsync("vm", copy: null);
+        // A look at an old backup gets the lost disk's id.
+        await world.Nodes[0].AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", guest.Disks["vda"], 1 << 20, "cow", "look"));
 
         var rolledBack = await world.RollBackAsync("vm", "mon");
 

@@ -36,7 +36,7 @@ public sealed class RestorePlanTests
     [InlineData("gone", "db", false, "recreate as db")]
     [InlineData("gone", "trial", false, "new disk")]
     [InlineData("gone", null, true, "NotFound")]
-    [InlineData("name taken", "shop", false, "recreate as shop")]
+    [InlineData("name taken", "shop", false, "new disk")]
     [InlineData("exists", null, true, "replace")]
     public void A_copy_from_another_pool_does_not_get_the_id_of_its_original(string state, string? alias, bool inPlace, string expected) =>
         Assert.StartsWith(
