@@ -12,7 +12,7 @@ public sealed partial class VolumeExport
 
     bool INbdExport.ReadOnly => !advertisesWrites;
 
-    bool INbdExport.AcceptsWrites => !readOnly;
+    bool INbdExport.AcceptsWrites => !readOnly || standby is not null;
 
     // QEMU aborts if it reads beyond the size that was advertised to it.
     long ILiveVolume.AddressableBytes => options.AnnouncedBytes;

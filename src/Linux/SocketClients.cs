@@ -8,18 +8,26 @@ namespace OvirtSpm.Linux;
 /// </remarks>
 sealed class SocketClients
 {
+    const string ReaderMark = " reader";
+
     readonly string path;
     readonly Lock guard = new();
 
     /// <summary>Clients of a previous node process that have not reconnected.</summary>
-    readonly List<ProcessIdentity> absent = [];
+    readonly List<(ProcessIdentity Process, bool IsReader)> absent = [];
 
     public SocketClients(string socketPath)
     {
         path = socketPath + ".clients";
         try
         {
-            absent.AddRange(File.Exists(path) ? File.ReadLines(path).Select(ProcessIdentity.TryParse).OfType<ProcessIdentity>() : []);
+            foreach (var line in File.Exists(path) ? File.ReadLines(path) : [])
+            {
+                if (ProcessIdentity.TryParse(line) is { } process)
+                {
+                    absent.Add((process, line.EndsWith(ReaderMark, StringComparison.Ordinal)));
+                }
+            }
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -28,12 +36,14 @@ sealed class SocketClients
     }
 
     /// <param name="connected">The clients' pids; 0 for a process that is not visible from here.</param>
-    public void Changed(IReadOnlyList<int> connected)
+    /// <param name="readers">Those of them that may only read.</param>
+    public void Changed(IReadOnlyList<int> connected, IReadOnlyList<int> readers)
     {
         lock (guard)
         {
-            absent.RemoveAll(process => connected.Contains(process.Pid) || !process.IsAlive);
-            var all = connected.Select(ProcessIdentity.Of).OfType<ProcessIdentity>().Concat(absent).ToList();
+            absent.RemoveAll(one => connected.Contains(one.Process.Pid) || !one.Process.IsAlive);
+            var all = connected.Select(ProcessIdentity.Of).OfType<ProcessIdentity>()
+                .Select(process => (Process: process, IsReader: readers.Contains(process.Pid))).Concat(absent).ToList();
             try
             {
                 if (all.Count == 0)
@@ -41,7 +51,7 @@ sealed class SocketClients
                     File.Delete(path);
                     return;
                 }
-                File.WriteAllLines(path + ".new", all.Select(process => $"{process}"));
+                File.WriteAllLines(path + ".new", all.Select(one => $"{one.Process}{(one.IsReader ? ReaderMark : "")}"));
                 File.Move(path + ".new", path, overwrite: true);
             }
             catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
@@ -56,21 +66,23 @@ sealed class SocketClients
         lock (guard)
         {
             absent.Clear();
-            Changed([]);
+            Changed([], []);
         }
     }
 
-    /// <returns>The pids of the clients that are still running but have not reconnected.</returns>
-    public IReadOnlyList<int> Absent()
+    /// <returns>The pids of the writers that are still running but have not reconnected.</returns>
+    public IReadOnlyList<int> AbsentWriters() => Absent(withReaders: false);
+
+    /// <returns>Display names of the connected clients and of the absent ones.</returns>
+    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected) => [.. connected.Union(Absent(withReaders: true)).Select(Name)];
+
+    List<int> Absent(bool withReaders)
     {
         lock (guard)
         {
-            return [.. absent.Where(process => process.IsAlive).Select(process => process.Pid)];
+            return [.. absent.Where(one => (withReaders || !one.IsReader) && one.Process.IsAlive).Select(one => one.Process.Pid)];
         }
     }
-
-    /// <returns>Display names of the connected clients and of the absent ones.</returns>
-    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected) => [.. connected.Union(Absent()).Select(Name)];
 
     static string Name(int pid)
     {

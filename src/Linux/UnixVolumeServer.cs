@@ -33,7 +33,7 @@ sealed class UnixVolumeServer : IVolumeServer
         var own = options with
         {
             ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo,
-            AbsentClients = clients is null ? null : clients.Absent, StreamOf = StreamOf, Logger = Log,
+            AbsentWriters = clients is null ? null : clients.AbsentWriters, StreamOf = StreamOf, Logger = Log,
         };
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }

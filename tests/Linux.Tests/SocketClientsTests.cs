@@ -72,6 +72,37 @@ public sealed class SocketClientsTests
     }
 
     [Fact]
+    [Trait("suite", "local")]
+    public async Task R10_a_process_that_connected_while_the_volume_was_read_only_is_a_reader_once_another_writes()
+    {
+        Tool.Needs("qemu-io");
+        using var scratch = new ScratchFile(0);
+        var (path, export) = (scratch.Beside("s"), Export());
+        var served = new UnixVolumeServer { KeepsClients = true }.Serve(path, export);
+        using var guest = Tool.Start("qemu-io", "-f", "raw", $"nbd+unix:///v?socket={path}");
+        string? Ask(string command)
+        {
+            guest.StandardInput.WriteLine(command);
+            guest.StandardInput.Flush();
+            return guest.StandardOutput.ReadLine();
+        }
+        Assert.Contains("wrote 512", Ask("write 0 512"));
+        await guest.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken);
+        await export.SetAccessAsync(readOnly: true, 1 << 20);
+        using var stray = new NbdClient(path);
+        await stray.EnterAsync(structured: false);
+
+        await export.SetAccessAsync(readOnly: false, 1 << 20);
+        Assert.Contains("wrote 512", Ask("write 0 512"));
+        await stray.RequestAsync(command: 1, cookie: 1, offset: 0, length: 512, data: new byte[512]);
+
+        Assert.Equal(1u, (await stray.SimpleReplyAsync()).Error);
+        await served.DisposeAsync();
+        Assert.Equal([guest.Id], new SocketClients(path).AbsentWriters());
+        guest.Kill();
+    }
+
+    [Fact]
     public void A_process_of_a_former_life_that_has_ended_has_nothing_open()
     {
         using var scratch = new ScratchFile(0);

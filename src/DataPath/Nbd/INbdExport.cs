@@ -17,7 +17,7 @@ public interface INbdExport
 
     bool ReadOnly { get; }
 
-    /// <summary>False also for an export that only announces writes, because it may accept them later.</summary>
+    /// <summary>False also for an export that announces writes but refuses them for now.</summary>
     bool AcceptsWrites => !ReadOnly;
 
     ValueTask<NbdError> ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken gone);

@@ -11,11 +11,15 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
 {
     readonly CancellationTokenSource gone = new();
     readonly NbdInFlight inFlight = new(options.RequestsMax, options.BytesMax);
+    readonly NbdSession agreed = new();
     int ended;
     volatile bool hasLeft;
 
     /// <inheritdoc cref="NbdSession.IsReader"/>
-    public bool IsReader { get; init; }
+    public bool IsReader { get => agreed.IsReader; set => agreed.IsReader = value; }
+
+    /// <summary>Called before each change that the export can accept.</summary>
+    public Action<NbdConnection>? BeforeChange { get; init; }
 
     /// <summary>Completes when the connection is closed and none of its requests is in flight.</summary>
     public Task Drained => inFlight.Drained;
@@ -89,7 +93,7 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
         using var timeout = new CancellationTokenSource(options.HandshakeLimit, options.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, gone.Token);
         await orphans.Returned.WaitAsync(either.Token);
-        var session = await new NbdHandshake(stream, export, new() { IsReader = IsReader }).RunAsync(either.Token);
+        var session = await new NbdHandshake(stream, export, agreed).RunAsync(either.Token);
         await stream.FlushAsync(either.Token);
         return session;
     }
@@ -113,6 +117,11 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
             if (request.Command == NbdCommand.Disconnect)
             {
                 return;
+            }
+
+            if (request.Changes && !IsReader && export.AcceptsWrites)
+            {
+                BeforeChange?.Invoke(this);
             }
 
             var error = request.Check(export, session);

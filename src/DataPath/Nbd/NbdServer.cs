@@ -25,6 +25,7 @@ public sealed class NbdServer : IAsyncDisposable
     readonly Dictionary<NbdConnection, Client> clients = [];
     readonly Task accepting;
     int stopped;
+    volatile bool hasOneWriter;
 
     NbdServer(string path, INbdExport export, NbdServerOptions options, Socket listener)
     {
@@ -257,9 +258,13 @@ public sealed class NbdServer : IAsyncDisposable
             socket.SendBufferSize = SendBufferBytes;
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
-            var connection = new NbdConnection(client.Stream, export, options, orphans) { IsReader = HasOtherWriter(client.Process) };
+            var connection = new NbdConnection(client.Stream, export, options, orphans)
+            {
+                IsReader = HasOtherWriter(client.Process), BeforeChange = options.AbsentWriters is null ? null : KeepOthersFromWriting,
+            };
             clients.Add(connection, client);
-            options.ClientsChanged?.Invoke(Processes());
+            hasOneWriter = false;
+            ReportClients();
             // Run outside this lock, and without the activating caller's execution context, which every await would have to restore.
             ThreadPool.UnsafeQueueUserWorkItem(state => _ = ServeAsync(connection, client, ended), null);
         }
@@ -268,13 +273,13 @@ public sealed class NbdServer : IAsyncDisposable
     /// <summary>R10: QEMU's image lock does not work over NBD, so a process that comes second gets a read-only export.</summary>
     bool HasOtherWriter(int process)
     {
-        if (options.AbsentClients is null || !export.AcceptsWrites)
+        if (options.AbsentWriters is null || !export.AcceptsWrites)
         {
             return false;
         }
 
         var writers = clients.Where(pair => !pair.Key.IsReader && !IsClosedByPeer(pair.Value.Socket)).Select(pair => pair.Value.Process)
-            .Concat(options.AbsentClients()).ToList();
+            .Concat(options.AbsentWriters()).ToList();
         if (writers is [] || writers.Contains(process))
         {
             return false;
@@ -283,6 +288,35 @@ public sealed class NbdServer : IAsyncDisposable
         options.Logger.LogWarning("Process {Process} may only read {Path}, which process {Writer} has.", process, SocketPath, writers[0]);
         return true;
     }
+
+    /// <summary>Several processes may have connected before the volume became writable. The first one that writes gets it.</summary>
+    void KeepOthersFromWriting(NbdConnection writer)
+    {
+        if (hasOneWriter)
+        {
+            return;
+        }
+
+        lock (guard)
+        {
+            if (writer.IsReader || stop.IsCancellationRequested)
+            {
+                return;
+            }
+
+            var others = clients.Where(pair => !pair.Key.IsReader && pair.Value.Process != clients[writer].Process).ToList();
+            if (others is not [])
+            {
+                others.ForEach(other => other.Key.IsReader = true);
+                ReportClients();
+            }
+
+            hasOneWriter = true;
+        }
+    }
+
+    void ReportClients() => options.ClientsChanged?.Invoke(
+        Processes(), [.. Processes().Except(clients.Where(pair => !pair.Key.IsReader).Select(pair => pair.Value.Process))]);
 
     async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)
     {
@@ -303,7 +337,7 @@ public sealed class NbdServer : IAsyncDisposable
                 clients.Remove(connection);
                 if (!stop.IsCancellationRequested)
                 {
-                    options.ClientsChanged?.Invoke(Processes());
+                    ReportClients();
                 }
             }
 

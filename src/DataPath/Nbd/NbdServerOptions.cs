@@ -35,14 +35,14 @@ public sealed record NbdServerOptions
     public Action<string>? Admit { get; init; }
 
     /// <summary>
-    /// Called with the connected process ids whenever a client connects or disconnects, except while the server is stopping.
+    /// Called with the connected process ids, and those of them that may only read, at each change except while the server is stopping.
     /// </summary>
-    public Action<IReadOnlyList<int>>? ClientsChanged { get; init; }
+    public Action<IReadOnlyList<int>, IReadOnlyList<int>>? ClientsChanged { get; init; }
 
     /// <summary>
-    /// Returns the processes that have lost their connection and may return. If this is set, only one process at a time may write.
+    /// Returns the writers that have lost their connection and may return. If this is set, only one process at a time may write.
     /// </summary>
-    public Func<IReadOnlyList<int>>? AbsentClients { get; init; }
+    public Func<IReadOnlyList<int>>? AbsentWriters { get; init; }
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 

@@ -10,7 +10,7 @@ internal sealed class NbdSession
     public bool BaseAllocation { get; set; }
 
     /// <summary>The client may only read, even if the export is writable.</summary>
-    public bool IsReader { get; init; }
+    public bool IsReader { get; set; }
 
     public NbdTransmissionFlags Flags(INbdExport export) =>
         NbdTransmissionFlags.HasFlags | NbdTransmissionFlags.SendFlush | NbdTransmissionFlags.SendFua
