@@ -69,6 +69,7 @@ public sealed class DeactivationTests
     [InlineData("nothing")]
     [InlineData("reduced")]
     [InlineData("created again")]
+    [InlineData("another machine has the host id")]
     public async Task R10_a_volume_returns_to_its_guest_only_with_the_same_extents(string change)
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
@@ -90,8 +91,9 @@ public sealed class DeactivationTests
         }
 
         view = await LunReader.ViewAsync(host.Domain);
+        var self = change.Contains("machine") ? host.Membership.Identity with { BootId = Guid.NewGuid() } : host.Membership.Identity;
 
-        Assert.Equal(change == "nothing", await WriteStamp.IsLastWriterAsync(host.Domain, view, view.Find($"{volume}"), hostId: 2));
+        Assert.Equal(change == "nothing", await WriteStamp.IsLastWriterAsync(host.Domain, view, view.Find($"{volume}"), self));
     }
 
     [Theory]

@@ -195,7 +195,7 @@ sealed class VolumeActivator
     async Task RefuseOutdatedUsersAsync(DomainView view, VolumeInfo volume)
     {
         if (Exporter.FormerUsers(volume.Uuid) is [_, ..] programs
-            && !await WriteStamp.IsLastWriterAsync(domain, view, volume, maps.HostId))
+            && !await WriteStamp.IsLastWriterAsync(domain, view, volume, membership.Identity))
         {
             throw Taken(volume, programs);
         }

@@ -5,9 +5,9 @@ namespace OvirtSpm.Storage.Block.Activation;
 /// <summary>G7: a value that changes whenever a host makes a volume writable.</summary>
 /// <remarks>
 /// The stamp is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
-/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID</c>. A change that is no activation begins with a word instead of
-/// the host id. The host's entry in the activation map covers the write. A reduction leaves the content and the stamp as they are, and
-/// copies the stamp to 8 KiB before the end.
+/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID</c> and the boot id. A change that is no activation begins with a
+/// word instead of the host id. The host's entry in the activation map covers the write. A reduction leaves the content and the stamp as
+/// they are, and copies the stamp to 8 KiB before the end.
 /// </remarks>
 static class WriteStamp
 {
@@ -16,11 +16,11 @@ static class WriteStamp
     public static Task RenewAsync(PoolDomain domain, DomainView view, VolumeInfo volume, Membership writer, TimeProvider clock)
     {
         var value = $"{writer.Identity.HostId} {writer.Generation} {clock.GetTimestamp()} {StateOf(view, volume)}";
-        return WriteAsync(domain.Leases, volume.Tags.Slot!.Value, value);
+        return WriteAsync(domain.Leases, volume.Tags.Slot!.Value, $"{value} {writer.Identity.BootId}");
     }
 
-    /// <summary>Whether nothing has changed the volume since this host last made it writable.</summary>
-    public static async Task<bool> IsLastWriterAsync(PoolDomain domain, DomainView view, VolumeInfo volume, int hostId)
+    /// <summary>Whether nothing has changed the volume since this host, in this boot, last made it writable.</summary>
+    public static async Task<bool> IsLastWriterAsync(PoolDomain domain, DomainView view, VolumeInfo volume, HostIdentity self)
     {
         var slot = volume.Tags.Slot!.Value;
         var stamp = await ReadSectorAsync(domain.Leases, OffsetOf(slot));
@@ -28,8 +28,9 @@ static class WriteStamp
         return !stamp.SequenceEqual(reduced) && Encoding.ASCII.GetString(stamp).Split('\n')[0].Split(' ') switch
         {
             // Version 1.1.0 recorded nothing about the volume.
-            ["SPM_WRITER", var host, _, _] => host == $"{hostId}",
-            ["SPM_WRITER", var host, _, _, var state, ..] => host == $"{hostId}" && state == StateOf(view, volume),
+            ["SPM_WRITER", var host, _, _] => host == $"{self.HostId}",
+            ["SPM_WRITER", var host, _, _, var state, var boot] =>
+                host == $"{self.HostId}" && state == StateOf(view, volume) && boot == $"{self.BootId}",
             _ => false,
         };
     }
