@@ -24,15 +24,21 @@ public sealed partial class GuestWatch
     // less of it.
     private bool NeedsClosePolling => pause.IsPaused || resumeTrouble.Length > 0 || pause.Policy.Behavior is ResumeBehavior.Kill;
 
-    private bool HasFailed => causes.Faults.Any(fault => fault.Kind is not FaultKind.NoSpace);
+    /// <summary>A guest that waits for space on a volume that this host has lost no longer merely waits.</summary>
+    private List<DeviceFault> Faults =>
+    [
+        .. causes.Faults.Select(one => one.Kind is FaultKind.NoSpace && IsLost(one) ? one with { Kind = FaultKind.Unknown } : one),
+    ];
+
+    private bool HasFailed => Faults.Any(fault => fault.Kind is not FaultKind.NoSpace);
 
     /// <summary>The guest waits for space, or the watch cannot rule that out.</summary>
-    private bool MayWaitForSpace => causes.Faults.Any(fault => fault.Kind is not FaultKind.Failed);
+    private bool MayWaitForSpace => Faults.Any(fault => fault.Kind is not FaultKind.Failed);
 
     /// <summary>The volumes under the devices whose I/O has failed, or may have.</summary>
     private VolumeKey[] FailedVolumes =>
     [
-        .. causes.Faults.Where(fault => fault.Kind is not FaultKind.NoSpace).Select(fault => VolumeUnder(fault.NodeName))
+        .. Faults.Where(fault => fault.Kind is not FaultKind.NoSpace).Select(fault => VolumeUnder(fault.NodeName))
             .OfType<VolumeKey>().Distinct(),
     ];
 
@@ -63,6 +69,10 @@ public sealed partial class GuestWatch
         return FindLost(top)
             ?? lastPoll.BackingOf(nodeName).Select(layer => findVolume(layer) ?? FindReadOnly(layer)).FirstOrDefault(key => key.HasValue);
     }
+
+    private bool IsLost(DeviceFault fault) =>
+        lastPoll?.Devices.FirstOrDefault(one => one.NodeName == fault.NodeName) is { } device && lastPoll.BottomOf(device) is { } top
+        && (findVolume(top) ?? FindReadOnly(top)) is null && FindLost(top) is not null;
 
     /// <summary>A pause whose error was missed can be judged once the sizes of the disks are known.</summary>
     private void PollIfPaused()
@@ -134,7 +144,7 @@ public sealed partial class GuestWatch
         return () =>
         {
             var decision = ResumeRule.Decide(
-                status, causes.Faults, disks.HasSpace, node => AfterError(node, probed, Now - began), pause.Policy.Behavior);
+                status, Faults, disks.HasSpace, node => AfterError(node, probed, Now - began), pause.Policy.Behavior);
             // If the run state has changed, the probes belong to an earlier pause. The next poll evaluates the new one.
             var isOutdated = HasFailed && before != runChanges;
             if (decision is ResumeDecision.Continue && (isOutdated || causes.AwaitsPoll || causes.Faults.Count == 0))

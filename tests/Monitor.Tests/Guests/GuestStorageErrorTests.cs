@@ -84,6 +84,21 @@ public sealed class GuestStorageErrorTests : IAsyncDisposable
     }
 
     [Fact]
+    public void The_policy_applies_to_a_guest_that_waits_for_space_once_its_volume_is_lost()
+    {
+        watch.Use(new(ResumeBehavior.Kill, TimeSpan.FromSeconds(20)));
+        spm.Refusal = "the pool is full";
+        guest.Write(disk, 210);
+        Pass(60);
+        Assert.DoesNotContain("quit", guest.Acts);
+
+        isLost = true;
+        Pass(60);
+
+        Assert.Contains("quit", guest.Acts);
+    }
+
+    [Fact]
     public void Storage_that_does_not_answer_is_not_whole()
     {
         storage.Verdict = null;
