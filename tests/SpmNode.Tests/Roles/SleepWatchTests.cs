@@ -73,7 +73,8 @@ public sealed class SleepWatchTests : IAsyncDisposable
     public async Task A_machine_that_is_never_said_to_be_awake_counts_as_awake_after_a_minute()
     {
         logind.Say(true);
-        await AsyncWait.UntilAsync(() => logind.Calls.Contains("let go") && clock.Timers > 0);
+        // The timer of the term's limit is still there, so the one for the wake-up is the second.
+        await AsyncWait.UntilAsync(() => logind.Calls.Contains("let go") && clock.Timers > 1);
         clock.Pass(SleepWatch.AwakeLimit);
         await AsyncWait.UntilAsync(() => !gate.IsClosed);
         await UntilAsync("connected", "inhibited", "let go", "disposed");
