@@ -309,6 +309,20 @@ public sealed class GuestRuleTests : IDisposable
         Assert.DoesNotContain("watchdog", site.Stored()!.Xml);
     }
 
+    [Fact]
+    public void An_unsaved_edit_of_a_controller_is_not_registered_with_a_disk()
+    {
+        const string Controller = "<controller type=\"scsi\" index=\"0\"";
+        site.Step(A, DefinitionAction.Register, A.Folder.Read("vm.xml")!.Replace("</devices>", $"{Controller}/></devices>"));
+        var edited = $"{DefinedOn(A)!.Root}".Replace(Controller, $"{DiskXml("sda", Disks[1])}{Controller} model='virtio-scsi'");
+        A.Libvirt.Define(site.Render(A, DomainXml.Parse(edited)));
+
+        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["sda"]));
+
+        Assert.Equal(2, DomainXml.Parse(site.Stored()!.Xml).Disks.Count());
+        Assert.DoesNotContain("virtio-scsi", site.Stored()!.Xml);
+    }
+
     [Theory]
     [InlineData("block", null)]
     [InlineData("file", "native")]

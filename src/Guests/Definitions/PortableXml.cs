@@ -74,10 +74,14 @@ static class PortableXml
     /// <summary>Ignores what libvirt changes for a new disk: it sorts the disks, and adds a controller if none has room.</summary>
     public static bool DifferOnlyInLayout(DomainXml portable, DomainXml other)
     {
-        static string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
+        static IEnumerable<XElement> ControllersOf(DomainXml domain) => domain.Root.Elements("devices").Elements("controller");
+        static (string?, string?) KeyOf(XElement controller) => (controller.Attribute("type")?.Value, controller.Attribute("index")?.Value);
+
+        var known = ControllersOf(portable).Select(KeyOf).ToHashSet();
+        string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
         {
             var disks = copy.Disks.OrderBy(disk => disk.Target, StringComparer.Ordinal).Select(disk => disk.Element).ToList();
-            copy.Root.Elements("devices").Elements("controller").Concat(disks).Remove();
+            ControllersOf(copy).Where(controller => !known.Contains(KeyOf(controller))).Concat(disks).Remove();
             copy.Root.Element("devices")!.Add(disks);
         }));
 
