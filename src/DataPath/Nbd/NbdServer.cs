@@ -315,8 +315,12 @@ public sealed class NbdServer : IAsyncDisposable
         }
     }
 
-    void ReportClients() => options.ClientsChanged?.Invoke(
-        Processes(), [.. Processes().Except(clients.Where(pair => !pair.Key.IsReader).Select(pair => pair.Value.Process))]);
+    void ReportClients()
+    {
+        var all = Processes();
+        var writers = clients.Where(pair => !pair.Key.IsReader).Select(pair => pair.Value.Process);
+        options.ClientsChanged?.Invoke(all, [.. all.Except(writers)]);
+    }
 
     async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)
     {

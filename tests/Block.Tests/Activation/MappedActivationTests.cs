@@ -35,6 +35,19 @@ public class MappedActivationTests
     }
 
     [Fact]
+    public async Task R10_a_volume_is_not_mapped_while_a_QEMU_that_has_lost_its_socket_runs()
+    {
+        var (host, active, _) = await ActiveAsync();
+        await host.Activator.DeactivateAsync(active.Volume);
+        host.Outlived[$"{active.Volume}"] = ["process 4711 (qemu)"];
+
+        var again = await host.Activator.ActivateAsync($"{active.Volume}", readOnly: false);
+
+        Assert.Equal(0, kernel.Count);
+        Assert.Equal($"/run/{active.Volume}.sock", again.Served.SocketPath);
+    }
+
+    [Fact]
     public async Task What_somebody_has_open_is_not_deactivated_and_goes_on()
     {
         var (host, active, term) = await ActiveAsync();
