@@ -47,6 +47,50 @@ public sealed class AdoptionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_qcow2_file_with_wrong_reference_counts_is_refused_until_it_is_repaired()
+    {
+        var file = Image("disk", "qcow2");
+        using (var handle = File.OpenHandle(file, access: FileAccess.Write))
+        {
+            // The refcount block is the third cluster, and the data begins in the sixth.
+            RandomAccess.Write(handle, new byte[8], 2 * 65536 + 5 * sizeof(ushort));
+        }
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "taken", Adopt: file);
+
+        Assert.Contains($"'qemu-img check -r all {file}'", (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(request))).Message);
+
+        Qemu.Run("qemu-img", "check", "-r", "all", file);
+        Qemu.Reads(share.FileOf((await spm.AskAsync(request)).Volume), 5, "1M", "1M", "qcow2");
+    }
+
+    [Theory]
+    [InlineData("other", "taken")]
+    [InlineData("missing", "second")]
+    public async Task The_uuid_of_a_volume_does_not_make_another_adoption_a_repetition(string name, string alias)
+    {
+        var other = Image("other", "raw");
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", "taken", Adopt: Image("disk", "raw"));
+        await spm.AskAsync(request);
+
+        var second = request with { Adopt = share.Beside($"free/{name}"), Alias = alias };
+
+        Assert.Contains("already exists", (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(second))).Message);
+        Assert.Equal("1", Tool.Run("stat", "-c", "%h", other).Trim());
+    }
+
+    [Fact]
+    public async Task A_repeated_request_removes_the_old_name_that_the_first_one_has_left()
+    {
+        var (file, id) = (Image("disk", "raw"), $"0.{Guid.NewGuid():N}.1");
+        var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", "taken", Request: id, Adopt: file);
+        Tool.Run("ln", share.FileOf((await spm.AskAsync(request)).Volume), file);
+
+        await spm.AskAsync(request with { Volume = $"{Guid.NewGuid()}" });
+
+        Assert.False(File.Exists(file));
+    }
+
+    [Fact]
     public async Task The_former_owner_loses_access_to_the_file()
     {
         var file = Image("disk", "raw");

@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Storage.Files;
 
@@ -33,7 +34,7 @@ sealed class AdoptedFile : IAsyncDisposable
         try
         {
             taken = new AdoptedFile(term, outside, path, term.Share.OpenFile(path, readOnly: false, term.Domain.SectorSize, 0));
-            await taken.CheckAsync(request.Format == "cow" ? VolumeFormat.Cow : VolumeFormat.Raw, request.VirtualSizeBytes);
+            await taken.CheckAsync(FormatOf(request), request.VirtualSizeBytes);
             return taken;
         }
         catch
@@ -42,6 +43,29 @@ sealed class AdoptedFile : IAsyncDisposable
             await term.Share.RemoveAsync(path);
             throw;
         }
+    }
+
+    /// <summary>Removes the file's old name, if that still refers to the volume.</summary>
+    public static Task ForgetAsync(FileTerm term, string outside, Guid volume) =>
+        term.Volumes.File(volume) is { } taken ? term.Share.ForgetAsync(outside, taken.Path) : Task.CompletedTask;
+
+    /// <exception cref="Refusal">The existing volume is not the result of this request.</exception>
+    public static async Task RequireRepetitionAsync(FileTerm term, CreateVolumeRequest request, Guid volume)
+    {
+        var slot = term.Volumes.Find(volume)!.Slot;
+        if (slot?.Format == FormatOf(request) && (request.Alias is null || request.Alias == DiskAlias.Of(slot.Description)))
+        {
+            await ForgetAsync(term, request.Adopt!, volume);
+            try
+            {
+                await using var another = await TakeAsync(term, request);
+            }
+            catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
+            {
+                return;
+            }
+        }
+        throw Refusal.Conflict($"cannot adopt {request.Adopt}: volume {volume} already exists. Choose another uuid.");
     }
 
     /// <summary>Moves the file into the new volume's directory.</summary>
@@ -54,14 +78,13 @@ sealed class AdoptedFile : IAsyncDisposable
         await term.Share.ResizeAsync(to, isRaw ? DiskBytes : (await term.Share.StatAsync(to))!.SizeBytes);
     }
 
-    /// <param name="volume">The file's new path in the domain.</param>
-    public Task ForgetAsync(string volume) => term.Share.ForgetAsync(outside, volume);
-
     public async ValueTask DisposeAsync()
     {
         file.Dispose();
         await term.Share.RemoveAsync(path);
     }
+
+    static VolumeFormat FormatOf(CreateVolumeRequest request) => request.Format == "cow" ? VolumeFormat.Cow : VolumeFormat.Raw;
 
     async Task CheckAsync(VolumeFormat format, long wantedBytes)
     {
@@ -92,6 +115,30 @@ sealed class AdoptedFile : IAsyncDisposable
         {
             throw Refusal.Conflict($"cannot adopt {outside}: its virtual size is {SizeText.Format(DiskBytes)}, "
                 + $"but {SizeText.Format(wantedBytes)} was requested. Omit the size, and resize the volume afterwards.");
+        }
+        if (!isRaw)
+        {
+            await CheckRefcountsAsync(image);
+        }
+    }
+
+    /// <summary>QEMU allocates by the reference counts, so a count that is too low makes it overwrite data.</summary>
+    async Task CheckRefcountsAsync(VolumeImage image)
+    {
+        string? problem;
+        try
+        {
+            // QEMU rebuilds the counts of a dirty image before it writes.
+            problem = await Qcow2Check.RunAsync(image) is { Corruptions: > 0, Dirty: false } ? "its reference counts are wrong" : null;
+        }
+        catch (Qcow2Refused refused)
+        {
+            problem = refused.Fault == Qcow2Fault.TooMuchMetadata ? null : refused.Message;
+        }
+        if (problem is not null)
+        {
+            throw Refusal.Conflict($"cannot adopt {outside}: {problem}, so a write could destroy its data. "
+                + $"Copy it with 'spm volume import', or repair it with 'qemu-img check -r all {Shell.Word(outside)}'.");
         }
     }
 }

@@ -20,10 +20,9 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         CreateVolumeRequest request, RequestId? id = null, ImageOrigin? outside = null, IProgress<double>? progress = null, CancellationToken stop = default,
         Func<VolumeSlot, VolumeSlot>? amend = null)
     {
-        if (request.Adopt is { } path && Guid.TryParse(request.Volume, out var known) && term.Volumes.File(known) is { HasText: true } before)
+        if (request.Adopt is not null && Guid.TryParse(request.Volume, out var known) && term.Volumes.File(known) is { HasText: true })
         {
-            // A repeated request: only the file's old name may still have to be removed.
-            await term.Share.ForgetAsync(path, before.Path);
+            await AdoptedFile.RequireRepetitionAsync(term, request, known);
             return term.Volumes.Find(known)!;
         }
         await using var taken = request.Adopt is null ? null : await AdoptedFile.TakeAsync(term, request);
@@ -113,7 +112,6 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
             stop.ThrowIfCancellationRequested();
             await PublishAsync(draft, wanted, origin, what);
             outcome = OperationOutcome.Done;
-            await (taken?.ForgetAsync(term.Volumes.File(wanted.Uuid)!.Path) ?? Task.CompletedTask);
             return term.Volumes.Find(wanted.Uuid)!;
         }
         finally

@@ -84,6 +84,8 @@ sealed class FileStoragePool : LeadingPool
         CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop) =>
         creation.CreateAsync(request, id, origin, progress, stop);
 
+    protected override Task FinishAdoptionAsync(string file, Guid volume) => AdoptedFile.ForgetAsync(term, file, volume);
+
     /// <summary>Enlarges a raw volume. A thin volume needs no extend, because its file grows on demand.</summary>
     async Task<ExtendVolumeReply> ExtendAsync(ExtendVolumeRequest request)
     {

@@ -50,7 +50,15 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         var isUrgent = request is ExtendVolumeRequest or FenceHostRequest;
         return isUrgent ? AdmitAsync() : InTermAsync(AdmitAsync);
 
-        async Task<TReply> AdmitAsync() => await (isUrgent || request.OnlyReads ? parts : Full).Admission.RunAsync(request, AnswerAsync);
+        async Task<TReply> AdmitAsync()
+        {
+            var reply = await (isUrgent || request.OnlyReads ? parts : Full).Admission.RunAsync(request, AnswerAsync);
+            if (request is CreateVolumeRequest { Adopt: { } file } && reply is VolumeReply adopted)
+            {
+                await FinishAdoptionAsync(file, Guid.Parse(adopted.Volume));
+            }
+            return reply;
+        }
 
         async Task<TReply> AnswerAsync(IPoolRequest<TReply> admitted)
         {
@@ -166,6 +174,9 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     protected abstract Task<VolumeInfo> CreateAsync(
         CreateVolumeRequest request, RequestId? id, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop);
+
+    /// <summary>Also runs for a repeated request that the journal answers, because the first one may have ended before this step.</summary>
+    protected virtual Task FinishAdoptionAsync(string file, Guid volume) => Task.CompletedTask;
 
     /// <summary>R34: a deposed SPM starts no request.</summary>
     async Task<T> InTermAsync<T>(Func<Task<T>> request)
