@@ -76,7 +76,14 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         }
         var files = File.ReadLines(listing).Select(line => ListedFile().Match(line)).Where(line => line.Success)
             .Select(line => (line.Groups["name"].Value, long.Parse(line.Groups["size"].Value, CultureInfo.InvariantCulture)));
-        await RunAsync(disk, 1, "--extract", "--to-stdout", "--no-wildcards", "--no-recursion", "--", Choose(files));
+        var member = Choose(files);
+        // tar stores a file that is named twice as a link to itself.
+        var links = File.ReadLines(listing).Select(line => ListedLink().Match(line).Groups);
+        if (links.Any(link => link["name"].Value == member && link["target"].Value != member))
+        {
+            throw SeveralVersions(member);
+        }
+        await RunAsync(disk, 1, "--extract", "--to-stdout", "--no-wildcards", "--no-recursion", "--", member);
     }
 
     string Choose(IEnumerable<(string Name, long Bytes)> entries)
@@ -94,12 +101,17 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
             throw Refusal.Invalid(files.Count is 0 or MaxEntries ? $"{name} is not the archive of a disk: it has no files, or thousands."
                 : $"{name} has these files: {string.Join(", ", shown)}{(files.Count > MaxShown ? ", …" : "")}. Select one with --disk.");
         }
-        return files.Count(file => file.Name == only) == 1 ? only
-            : throw Refusal.Invalid($"{name} has several versions of '{only}'. Extract the right one, and import it.");
+        return files.Count(file => file.Name == only) == 1 ? only : throw SeveralVersions(only);
     }
 
-    [GeneratedRegex(@"^-\S+ +\S+ +(?<size>\d{1,18}) \S+ \S+ (?<name>.+)$")]
+    Refusal SeveralVersions(string member) =>
+        Refusal.Invalid($"{name} has several versions of '{member}'. Extract the right one, and import it.");
+
+    [GeneratedRegex(@"^[-C]\S+ +\S+ +(?<size>\d{1,18}) \S+ \S+ (?<name>.+)$")]
     private static partial Regex ListedFile();
+
+    [GeneratedRegex(@"^[hl]\S+ +\S+ +\d+ \S+ \S+ (?<name>.+?) (link to|->) (?<target>.+)$")]
+    private static partial Regex ListedLink();
 
     /// <summary>Matches files that are commonly published beside a disk image, such as licenses and checksums.</summary>
     [GeneratedRegex(@"((^|/)(readme|licen[cs]e|copying|notice|changelog|vagrantfile|\w*sums?)"

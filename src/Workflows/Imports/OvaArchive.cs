@@ -115,6 +115,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         {
             throw new InvalidDataException($"its disk '{disk.File}' has {length} of {disk.FileBytes} bytes");
         }
+        if (disk is { Format: DiskFormat.Raw, IsCompressed: false } && length < disk.CapacityBytes)
+        {
+            Warn($"'{disk.File}' in {name} has {length} bytes, but the descriptor states {disk.CapacityBytes}. It may be truncated");
+        }
         var unpacking = new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop);
         await (disk.IsCompressed ? unpacking.DecompressAsync(target) : unpacking.WriteAsync(target, mayBeCompressed: false));
     }

@@ -14,6 +14,9 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
     /// <summary>Another disk of the descriptor holds the changes since this one, which is thus a snapshot.</summary>
     public bool IsParent { get; init; }
 
+    /// <summary>The virtual size, if the descriptor states it in bytes. Producers round sizes in other units.</summary>
+    public long? CapacityBytes { get; init; }
+
     public static List<OvfDisk> AllOf(Stream descriptor)
     {
         var elements = OvfText.Load(descriptor).Descendants().ToLookup(element => element.Name.LocalName);
@@ -32,6 +35,8 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
                    Value(disk, "parentRef") is not null && Value(disk, "volume-format") is null)
                {
                    IsParent = parents.Contains(reference) || parents.Contains(Value(disk, "diskId") ?? ""),
+                   CapacityBytes = Value(disk, "capacityAllocationUnits") is null or "byte"
+                       && long.TryParse(Value(disk, "capacity"), out var capacity) ? capacity : null,
                },
         ];
     }

@@ -45,10 +45,23 @@ public sealed class OvaArchiveTests : IDisposable
         Assert.Equal([true, false], OvfDisk.AllOf(new MemoryStream(Encoding.UTF8.GetBytes(Descriptor))).Select(disk => disk.IsParent));
     }
 
-    /// <summary>Each disk's content is the name of its member.</summary>
-    async Task<string> ExtractFirstDiskAsync(string files, string members)
+    [Theory]
+    [InlineData("capacity='5'", 0)]
+    [InlineData("capacity='6'", 1)]
+    [InlineData("capacity='6' capacityAllocationUnits='byte * 2^30'", 0)]
+    public async Task A_raw_disk_that_is_shorter_than_its_stated_capacity_causes_a_warning(string capacity, int expected)
     {
-        var disks = files.Split('|').Select((attributes, id) => $"<File id='{id}' {attributes}/><Disk fileRef='{id}'/>");
+        List<string> warnings = [];
+
+        await ExtractFirstDiskAsync("href='d.img'", "vm.ovf d.img", capacity, warnings.Add);
+
+        Assert.Equal(expected, warnings.Count);
+    }
+
+    /// <summary>Each disk's content is the name of its member.</summary>
+    async Task<string> ExtractFirstDiskAsync(string files, string members, string capacity = "", Action<string>? warn = null)
+    {
+        var disks = files.Split('|').Select((attributes, id) => $"<File id='{id}' {attributes}/><Disk fileRef='{id}' {capacity}/>");
         var (descriptor, archive, target) = ($"<Envelope>{string.Concat(disks)}</Envelope>", $"{root}/vm.ova", $"{root}/disk");
         await using (var tar = new TarWriter(File.Create(archive)))
         {
@@ -63,7 +76,8 @@ public sealed class OvaArchiveTests : IDisposable
                 await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = content });
             }
         }
-        await new OvaArchive(archive, archive, "1", new Progress<double>(), default) { Warn = Assert.Fail }.ExtractAsync(target, 1 << 20);
+        await new OvaArchive(archive, archive, "1", new Progress<double>(), default) { Warn = warn ?? Assert.Fail }
+            .ExtractAsync(target, 1 << 20);
         return await File.ReadAllTextAsync(target);
     }
 }

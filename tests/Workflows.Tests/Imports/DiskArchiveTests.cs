@@ -1,0 +1,34 @@
+using System.Formats.Tar;
+using OvirtSpm.Workflows.Imports;
+
+namespace OvirtSpm.Workflows.Tests.Imports;
+
+public sealed class DiskArchiveTests : IDisposable
+{
+    readonly string root = Directory.CreateTempSubdirectory("spm-tar-").FullName;
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Theory]
+    [InlineData(TarEntryType.RegularFile)]
+    [InlineData(TarEntryType.HardLink)]
+    [InlineData(TarEntryType.SymbolicLink)]
+    public async Task A_later_version_of_the_disk_is_noticed_whatever_its_type(TarEntryType type)
+    {
+        var (archive, later) = ($"{root}/disk.tar", new UstarTarEntry(type, "disk.img"));
+        if (type is TarEntryType.HardLink or TarEntryType.SymbolicLink)
+        {
+            later.LinkName = "new.img";
+        }
+        await using (var tar = new TarWriter(File.Create(archive)))
+        {
+            await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, "disk.img") { DataStream = new MemoryStream([1]) });
+            await tar.WriteEntryAsync(later);
+        }
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() =>
+            new DiskArchive(archive, archive, "1", new Progress<double>(), default).ExtractAsync($"{root}/disk", 1 << 20));
+
+        Assert.Contains("several versions", refusal.Message);
+    }
+}
