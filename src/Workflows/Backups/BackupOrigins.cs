@@ -19,6 +19,20 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
         return [.. others.Select(other => other.Value).Append(chosen).OfType<RestoreTarget>().Select(target => target.Domain.Domain)];
     });
 
+    /// <summary>A copy in another pool may have renamed a series, while the original still has this name.</summary>
+    /// <returns>The backups that were taken under this name, unless the disk has merely moved between the host's domains since.</returns>
+    public async Task<List<StoredBackup>> NamedInOtherPoolAsync(BackupCatalog catalog, string? name)
+    {
+        var renamed = catalog.All.GroupBy(one => (one.Disk, one.Manifest.Domain))
+            .Where(inDomain => name is not null && inDomain.Key.Domain is not null && inDomain.Key.Disk.Alias != name
+                && inDomain.First().Manifest.Alias == name).ToList();
+        var attached = renamed is [] ? [] : await readAttached();
+        bool IsHere(StoredBackup one) => attached.Contains(one.Manifest.Domain ?? "");
+
+        renamed.RemoveAll(inDomain => IsHere(inDomain.First()) && IsHere(catalog.Of(inDomain.Key.Disk)[0]));
+        return [.. renamed.SelectMany(backups => backups)];
+    }
+
     /// <param name="what">The disk or guest, as the message names it.</param>
     /// <param name="newestFirst">Its checkpoints.</param>
     /// <exception cref="Refusal">The newest checkpoint may be that of a copy in another pool.</exception>

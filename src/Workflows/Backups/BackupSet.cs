@@ -85,10 +85,7 @@ static class BackupSet
         {
             catalog.RefuseDeniedFolders();
         }
-        // A copy in another pool may have renamed the series, while the original still has this name.
-        var namesakes = catalog.All.DistinctBy(one => (one.Disk, one.Manifest.Domain))
-            .Where(one => one.Manifest is { Domain: not null, Alias: { } alias } && alias == disk).Select(one => one.Disk).ToHashSet();
-        var ofDisk = catalog.Named(disk).Union(catalog.All.Where(one => namesakes.Contains(one.Disk))).ToList();
+        var ofDisk = catalog.Named(disk).Union(await origins.NamedInOtherPoolAsync(catalog, disk)).ToList();
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
         if (found.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
         {

@@ -48,6 +48,23 @@ public sealed class BackupOriginsTests
         Assert.Contains("several disks", refusal.Message);
     }
 
+    [Theory]
+    [InlineData("main nas", "")]
+    [InlineData("main", "mon")]
+    public async Task A_disk_that_was_moved_and_renamed_gives_up_its_name_unless_the_domain_is_foreign(string attached, string expected)
+    {
+        var app = Disk(1, "app");
+        var catalog = new BackupCatalog(
+        [
+            Stored(Manifest(app, "mon") with { Domain = "main" }),
+            Stored(Manifest(app with { Alias = "app-old" }, "tue") with { Domain = "nas", After = ["mon"] }),
+        ]);
+
+        var found = await Attached(attached.Split(' ')).NamedInOtherPoolAsync(catalog, "app");
+
+        Assert.Equal(expected, string.Concat(found.Select(one => one.Manifest.Checkpoint)));
+    }
+
     [Fact]
     public async Task No_kind_of_restore_takes_the_backup_of_the_copy_unless_it_is_selected()
     {
