@@ -37,6 +37,10 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
             {
                 throw new InvalidDataException("it has no definition, or no manifest of this version.");
             }
+            if (disks.CountBy(disk => disk.Target).Any(target => target.Value > 1))
+            {
+                throw new InvalidDataException("it lists a disk twice.");
+            }
             if (manifest.Sha256?.ToHashSet().SetEquals(ChecksumsOf(files, disks)) != true)
             {
                 throw new InvalidDataException("checksum mismatch.");

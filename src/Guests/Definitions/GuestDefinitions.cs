@@ -192,6 +192,11 @@ sealed class GuestDefinitions : IGuestDefinitions
 
     async Task<DefinitionStepReply> ServeAsync(DefinitionStep step, RegisteredGuest guest, GuestNotes notes)
     {
+        if (step.Action is DefinitionAction.Begin or DefinitionAction.BeginRollback or DefinitionAction.Export
+            && guest.Record is { IsMoving: false })
+        {
+            await sources.RefuseDoublesAsync(guest);
+        }
         switch (step.Action)
         {
             case DefinitionAction.Find:

@@ -26,6 +26,9 @@ sealed class AttachPlan(
 
     readonly HostServices services = new();
 
+    /// <summary>The disks and guests that an attached domain has too, because they were restored while this one was detached.</summary>
+    public IReadOnlyList<string> Doubles { get; private init; } = [];
+
     public string File => HostDomains.FileOf(choice.Name);
 
     /// <summary>The command for the other hosts; null for local storage.</summary>
@@ -51,11 +54,11 @@ sealed class AttachPlan(
         Check(choice, host);
         var options = NodeSettings.ReadFile(choice.Config is { } own ? Path.GetFullPath(own) : host.Home.File);
         var address = choice.Location is { } given ? new DomainAddress(given, choice.SectorSize, choice.Devices) : options.Domain();
-        var answers = await DomainQuery.AskAsync(host.All, (domain, _) => DescribeAsync(domain), StorageTimeout);
+        var answers = await DomainQuery.AskAsync(host.All, (domain, _) => AskAsync(domain, new GetDomainRequest()), StorageTimeout);
         var attached = answers.Select(answer => (answer.Domain, Reply: answer.Value)).ToList();
         var home = answers[0].Value
             ?? throw Refusal.Unavailable($"domain '{host.Home.Name}' cannot be read: {answers[0].Failure?.Message}");
-        var found = choice.Creates ? null : await ReadAsync(address);
+        var found = choice.Creates ? null : await ReadAsync(address, new GetDomainRequest());
         RefuseDuplicate(found, attached);
         SetupPlan.RefuseExisting(choice.Creates ? address.Given : null, "Omit --create to attach it");
         var kind = StorageKinds.Named(found?.Kind ?? choice.Kind, address.Given);
@@ -73,7 +76,10 @@ sealed class AttachPlan(
         {
             await RefuseOlderHostsAsync(address);
         }
-        return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog);
+        return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog)
+        {
+            Doubles = found is null ? [] : await FindDoublesAsync(address, host),
+        };
     }
 
     /// <returns>The steps that are left for the user.</returns>
@@ -126,19 +132,35 @@ sealed class AttachPlan(
         }
     }
 
-    static async Task<DomainReply> DescribeAsync(HostDomain domain)
+    static async Task<List<string>> FindDoublesAsync(DomainAddress address, HostDomains host)
+    {
+        static IEnumerable<VolumeReply> UniqueIn(IEnumerable<VolumeReply> volumes) =>
+            volumes.Where(volume => volume.State == "ready" && VolumePart.Of(volume) is VolumePart.Top or VolumePart.GuestRecord);
+        static string IdOf(VolumeReply volume) => volume.Guest?.ToString() ?? volume.Disk ?? volume.Image;
+
+        var returning = await ReadAsync(address, new ListVolumesRequest());
+        var answers = await DomainQuery.AskAsync(host.All, (domain, _) => AskAsync(domain, new ListVolumesRequest()), StorageTimeout);
+        var ids = UniqueIn(answers.SelectMany(answer => answer.Value ?? [])).Select(IdOf);
+        return
+        [
+            .. UniqueIn(returning).IntersectBy(ids, IdOf)
+                .Select(one => one.Guest is null ? $"disk '{one.Alias ?? one.Volume}'" : $"guest {one.Guest}"),
+        ];
+    }
+
+    static async Task<TReply> AskAsync<TReply>(HostDomain domain, IPoolRequest<TReply> request)
     {
         await using var node = new NodeClient(domain.Url);
         return await (domain.IsRunning || domain.Problem is not null
-            ? node.AskAsync(new GetDomainRequest()) : ReadAsync(domain.Options.Domain()));
+            ? node.AskAsync(request) : ReadAsync(domain.Options.Domain(), request));
     }
 
-    static async Task<DomainReply> ReadAsync(DomainAddress address)
+    static async Task<TReply> ReadAsync<TReply>(DomainAddress address, IPoolRequest<TReply> request)
     {
         var reading = Task.Run(async () =>
         {
             await using var pool = StorageKinds.Find(address).OpenReader();
-            return await pool.AskAsync(new GetDomainRequest());
+            return await pool.AskAsync(request);
         });
         return await Task.WhenAny(reading, Task.Delay(StorageTimeout)) == reading ? await reading : throw Refusal.Unavailable(
             $"{address.Given} did not respond within {StorageTimeout.TotalSeconds:0} s. Check the storage. Nothing was changed.");

@@ -32,6 +32,12 @@ static class AttachVerb
             {
                 Output.WriteTable(["", ""], plan.Rows);
             }
+            if (plan.Doubles is not [])
+            {
+                await Console.Error.WriteLineAsync(PlainText.Line(
+                    $"spm: warning: an attached domain also has {string.Join(", ", plan.Doubles)}. "
+                    + "Registered guests that are affected will not start until you remove the outdated disks and guests."));
+            }
             var done = parsed.GetValue(yes) || !asJson && Output.Confirm();
             var steps = done ? await plan.RunAsync() : [];
             Output.Print(asJson, new { Done = done, Config = plan.File, Steps = steps, plan.Next }, !done

@@ -27,6 +27,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         await SurveyAsync(nodes);
         var catalog = new BackupCatalog(directory, PlainFile.OpenImage, images: []);
         var selection = await SelectAsync(catalog);
+        await LeaveOutDoublesAsync(selection);
         if (request.IsAutomatic)
         {
             await RunAutomaticAsync(selection, catalog);
@@ -115,6 +116,25 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         return [.. found.DistinctBy(disk => disk.Top.Volume)];
     }
 
+    /// <summary>A manual backup of a named disk may save the outdated one, because the user may want it before deleting it.</summary>
+    async Task LeaveOutDoublesAsync(BackupSelection selection)
+    {
+        if (request is { NamesDisks: true, IsAutomatic: false })
+        {
+            return;
+        }
+        var (all, own) = (context.Domains.All, domains[0].Node.Url);
+        var uncovered = CoversHost || all.All(domain => domain.Url != own) ? [] : all.Where(domain => domain.Url != own);
+        var answers = await DomainQuery.AskAsync(uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On));
+        foreach (var (disk, rival) in selection.Doubles([.. domains, .. answers.Select(answer => answer.Value).OfType<DomainSurvey>()]))
+        {
+            selection.Chosen.Remove(disk);
+            Fail($"'{disk.Name}' in domain '{disk.Domain.Node.Name}' was not backed up", Refusal.Conflict(
+                $"'{rival.Name}' in domain '{rival.Domain.Node.Name}' has the same id, as after a restore while a domain was detached. "
+                + "Delete the outdated one, which is normally in the domain that has returned."));
+        }
+    }
+
     async Task RunAutomaticAsync(BackupSelection selection, BackupCatalog catalog)
     {
         catalog.RemoveLeftovers();
@@ -124,13 +144,6 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             selection.Chosen.Remove(twin);
             Fail($"'{BackedUpDisk.Of(twin.Top)}' was not backed up", Refusal.Conflict(
                 "several clones have that name, so their backups would be mixed up. Rename one with 'spm volume rename'."));
-        }
-        foreach (var (disk, rival) in selection.Doubles())
-        {
-            selection.Chosen.Remove(disk);
-            Fail($"'{disk.Name}' in domain '{disk.Domain.Node.Name}' was not backed up", Refusal.Conflict(
-                $"'{rival.Name}' in domain '{rival.Domain.Node.Name}' has the same id, as after a restore while a domain was detached. "
-                + "Delete the outdated one."));
         }
         ReportSkipped(selection);
         await metric.BeginAsync(domains, selection);

@@ -66,11 +66,11 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     /// <summary>
     /// The chosen disks whose id another domain has too, as after a lost domain has returned, unless they are clearly the one in use.
     /// </summary>
-    public List<(BackupDisk Disk, BackupDisk Rival)> Doubles()
+    public List<(BackupDisk Disk, BackupDisk Rival)> Doubles(IReadOnlyList<DomainSurvey> domains)
     {
         static int UseOf(BackupDisk disk) => disk.Top.ActiveOn is not [] ? 2 : Math.Sign(disk.Guests.Count);
 
-        var tops = Chosen.Concat(Skipped.Select(one => one.Disk)).Where(disk => disk.Top.State == "ready" && VolumePart.IsTop(disk.Top))
+        var tops = DisksOf(domains).Where(disk => disk.Top.State == "ready" && VolumePart.IsTop(disk.Top))
             .ToLookup(disk => disk.Top.Disk ?? disk.Top.Image);
         return
         [

@@ -75,6 +75,10 @@ abstract record RestorePlan
 
         var found = domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches), (home, top) => new Replace(home, top))
             .ToList();
+        if (found.DistinctBy(one => one.Disk.Volume).Count() < found.Count)
+        {
+            throw Refusal.Invalid($"the disk '{alias ?? backup.Alias ?? backup.Image}' is in several domains. Select one with --domain.");
+        }
         if (found.Count > 1)
         {
             throw Refusal.Invalid($"several disks match: {string.Join(", ", found.Select(one => one.Disk.Volume))}. "

@@ -19,8 +19,13 @@ static class RollbackPlan
         {
             return null;
         }
-        var home = domains.FirstOrDefault(domain => domain.Volumes.Any(volume => backup.IsOf(volume) && VolumePart.IsTop(volume)));
-        if (home is null)
+        var homes = domains.Where(domain => domain.Volumes.Any(volume => backup.IsOf(volume) && VolumePart.IsTop(volume))).ToList();
+        if (homes.Count > 1)
+        {
+            throw Refusal.Conflict($"the disk '{backup.Alias ?? backup.Image}' is in several domains. Delete the outdated one, or "
+                + "complete its move. Nothing was changed.");
+        }
+        if (homes is not [var home])
         {
             throw Refusal.NotFound($"the disk '{backup.Alias ?? backup.Image}' was not found, and {obstacle}. Nothing was changed.");
         }

@@ -119,10 +119,12 @@ public sealed class BackupSelectionTests
     public void Of_two_disks_with_one_id_only_the_one_in_use_is_saved(bool hasGuest, string leftOut)
     {
         var main = Survey("main", db) with { Guests = hasGuest ? [Guest(1, "vm", db)] : [] };
+        DomainSurvey[] both = [Survey("returned", db), main];
 
-        var selection = BackupSelection.OfHost([Survey("returned", db), main], new([Stored(Manifest(db))]), [], Now);
+        var selection = BackupSelection.OfHost(both, new([Stored(Manifest(db))]), [], Now);
 
-        Assert.Equal(leftOut.Split(' '), selection.Doubles().Select(pair => pair.Disk.Domain.Node.Name));
+        Assert.Equal(leftOut.Split(' '), selection.Doubles(both).Select(pair => pair.Disk.Domain.Node.Name));
+        Assert.Single(BackupSelection.OfHost(both[..1], new([Stored(Manifest(db))]), [], Now).Doubles(both));
     }
 
     [Fact]

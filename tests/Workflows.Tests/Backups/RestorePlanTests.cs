@@ -62,6 +62,16 @@ public sealed class RestorePlanTests
     public void A_disk_of_a_guest_is_rolled_back_by_its_id(string state, bool isReadOnly, string expected) =>
         Assert.Equal(expected, Outcome(() => RollbackPlan.For(Manifest(db), isReadOnly, [TargetOf(state)], SilentOf(state))));
 
+    [Fact]
+    public void Neither_of_two_disks_with_one_id_is_replaced_unless_its_domain_is_named()
+    {
+        RestoreTarget[] both = [Target(db), Target(db)];
+
+        Assert.Equal("Conflict", Outcome(() => RollbackPlan.For(Manifest(db), isReadOnly: false, both, null)));
+        Assert.Contains("--domain", Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db), null, true, null, both, null)).Message);
+        Assert.StartsWith("replace", Outcome(() => RestorePlan.For(Manifest(db), null, true, both[0], both[1..], null)));
+    }
+
     static string? SilentOf(string state) => state == "silent domain" ? "nas" : null;
 
     static RestoreTarget TargetOf(string state) => state switch
