@@ -24,7 +24,13 @@ interface IServedVolume : IAsyncDisposable
     /// <param name="timeout">How long to wait for clients that are about to disconnect.</param>
     Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([]);
 
-    /// <summary>Records, after disposal, that no program is left with unwritten data or cached tables of the volume.</summary>
+    /// <summary>R10: records that the present users must never write to the volume, even if they connect to a later socket.</summary>
+    /// <param name="top">Spares the users of this volume, which have opened this one only as its backing volume.</param>
+    void DenyWriting(IServedVolume? top)
+    {
+    }
+
+    /// <summary>Forgets, after disposal, the users that were not denied writing. They have no unwritten data or cached tables.</summary>
     void ForgetUsers()
     {
     }

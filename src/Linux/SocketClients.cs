@@ -1,31 +1,46 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Linux;
 
-/// <summary>Tracks the processes connected to a volume's socket, in a file beside it that survives a node restart.</summary>
+/// <summary>Records the processes that use a volume's socket, and their rights, in a file beside it that survives a node restart.</summary>
 /// <remarks>
-/// After a node restart, an idle QEMU reconnects only with its next request. Until then it uses the disk without a connection.
+/// After a node restart, an idle QEMU reconnects only with its next request. Until then it uses the disk without a connection. A line of
+/// the file has a pid and its start time, and then <c>writer</c>, <c>reader</c> or <c>denied</c> once its right is decided.
 /// </remarks>
-sealed class SocketClients
+sealed class SocketClients : INbdClients, IDisposable
 {
-    const string ReaderMark = " reader";
+    const int Nobody = -1;
+
+    static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
     readonly string path;
+    readonly ILogger log;
     readonly Lock guard = new();
+    readonly Dictionary<int, Client> clients = [];
 
-    /// <summary>Clients of a previous node process that have not reconnected.</summary>
-    readonly List<(ProcessIdentity Process, bool IsReader)> absent = [];
+    /// <summary>Also has the running processes that have closed the socket.</summary>
+    readonly HashSet<ProcessIdentity> visitors = [];
 
-    public SocketClients(string socketPath)
+    /// <summary>Spares each write the lock while no other client may write.</summary>
+    volatile int soleWriter = Nobody;
+
+    Timer? retry;
+    bool isDisposed;
+
+    public SocketClients(string socketPath, ILogger log)
     {
-        path = socketPath + ".clients";
+        (path, this.log) = (socketPath + ".clients", log);
         try
         {
             foreach (var line in File.Exists(path) ? File.ReadLines(path) : [])
             {
-                if (ProcessIdentity.TryParse(line) is { } process)
+                if (ProcessIdentity.TryParse(line) is { IsAlive: true } process)
                 {
-                    absent.Add((process, line.EndsWith(ReaderMark, StringComparison.Ordinal)));
+                    var right = Enum.GetValues<Right>().FirstOrDefault(one => line == LineOf(process, one));
+                    clients[process.Pid] = new(process) { Right = right, IsAbsent = true };
+                    visitors.Add(process);
                 }
             }
         }
@@ -35,54 +50,128 @@ sealed class SocketClients
         }
     }
 
-    /// <param name="connected">The clients' pids; 0 for a process that is not visible from here.</param>
-    /// <param name="readers">Those of them that may only read.</param>
-    public void Changed(IReadOnlyList<int> connected, IReadOnlyList<int> readers)
+    enum Right
+    {
+        Undecided,
+        Writer,
+
+        /// <summary>It came second, and got a read-only export.</summary>
+        Reader,
+
+        /// <summary>
+        /// It may have opened the volume for writing, and its cached tables are outdated. Its export still announces writes: QEMU would
+        /// otherwise disconnect, and come back as a new client.
+        /// </summary>
+        Denied,
+    }
+
+    public void Changed(IReadOnlyList<int> connected, bool acceptsWrites)
     {
         lock (guard)
         {
-            absent.RemoveAll(one => connected.Contains(one.Process.Pid) || !one.Process.IsAlive);
-            var all = connected.Select(ProcessIdentity.Of).OfType<ProcessIdentity>()
-                .Select(process => (Process: process, IsReader: readers.Contains(process.Pid))).Concat(absent).ToList();
-            try
+            Remove((pid, client) => client.IsAbsent ? client.HasExited : !connected.Contains(pid));
+            visitors.RemoveWhere(process => !process.IsAlive);
+            foreach (var pid in connected)
             {
-                if (all.Count == 0)
-                {
-                    File.Delete(path);
-                    return;
-                }
-                File.WriteAllLines(path + ".new", all.Select(one => $"{one.Process}{(one.IsReader ? ReaderMark : "")}"));
-                File.Move(path + ".new", path, overwrite: true);
+                (clients.GetValueOrDefault(pid) ?? Add(pid, acceptsWrites)).IsAbsent = false;
             }
-            catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+            Save();
+        }
+    }
+
+    public bool IsReader(int process)
+    {
+        lock (guard)
+        {
+            return clients.GetValueOrDefault(process)?.Right == Right.Reader;
+        }
+    }
+
+    /// <remarks>Several processes may have connected before the volume became writable. The first one that writes gets it.</remarks>
+    public bool ClaimWriting(int process)
+    {
+        if (process == soleWriter)
+        {
+            return true;
+        }
+        lock (guard)
+        {
+            Remove((_, client) => client is { IsAbsent: true, HasExited: true });
+            if (isDisposed || clients.GetValueOrDefault(process) is not { MayWrite: true } claimant)
             {
-                // Best effort: the volume is still served, but a restarted node will not know its idle clients.
+                return false;
+            }
+            var others = clients.Values.Where(client => client != claimant && client.MayWrite).ToList();
+            if (others.Exists(other => other.Right == Right.Writer))
+            {
+                claimant.Right = Right.Denied;
+                Save();
+                return false;
+            }
+            others.ForEach(other => other.Right = Right.Denied);
+            claimant.Right = Right.Writer;
+            Save();
+            soleWriter = process;
+            return true;
+        }
+    }
+
+    /// <param name="spared">The processes that have used this other socket keep their rights.</param>
+    public void DenyWriting(SocketClients? spared)
+    {
+        var known = spared?.Visitors() ?? [];
+        lock (guard)
+        {
+            var strangers = clients.Values.Where(client => client is { MayWrite: true, Identity: { } process } && !known.Contains(process))
+                .ToList();
+            if (strangers is not [])
+            {
+                strangers.ForEach(client => client.Right = Right.Denied);
+                soleWriter = Nobody;
+                Save();
             }
         }
     }
 
+    /// <summary>Forgets all clients but the denied ones, which could otherwise return as writers.</summary>
     public void Forget()
     {
         lock (guard)
         {
-            absent.Clear();
-            Changed([], []);
+            Remove((_, client) => client.Right != Right.Denied || client.HasExited);
+            Save();
         }
     }
 
-    /// <returns>The pids of the writers that are still running but have not reconnected.</returns>
-    public IReadOnlyList<int> AbsentWriters() => Absent(withReaders: false);
-
     /// <returns>Display names of the connected clients and of the absent ones.</returns>
-    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected) => [.. connected.Union(Absent(withReaders: true)).Select(Name)];
-
-    List<int> Absent(bool withReaders)
+    public IReadOnlyList<string> Describe(IReadOnlyList<int> connected)
     {
         lock (guard)
         {
-            return [.. absent.Where(one => (withReaders || !one.IsReader) && one.Process.IsAlive).Select(one => one.Process.Pid)];
+            var absent = clients.Where(one => one.Value is { IsAbsent: true, HasExited: false }).Select(one => one.Key);
+            return [.. connected.Union(absent).Select(Name)];
         }
     }
+
+    public void Dispose()
+    {
+        lock (guard)
+        {
+            isDisposed = true;
+            if (retry is not null)
+            {
+                Save();
+            }
+        }
+    }
+
+    static string LineOf(ProcessIdentity process, Right right) => right switch
+    {
+        Right.Writer => $"{process} writer",
+        Right.Reader => $"{process} reader",
+        Right.Denied => $"{process} denied",
+        _ => $"{process}",
+    };
 
     static string Name(int pid)
     {
@@ -94,5 +183,94 @@ sealed class SocketClients
         {
             return $"process {pid}";
         }
+    }
+
+    HashSet<ProcessIdentity> Visitors()
+    {
+        lock (guard)
+        {
+            return [.. visitors];
+        }
+    }
+
+    Client Add(int pid, bool acceptsWrites)
+    {
+        var client = new Client(ProcessIdentity.Of(pid));
+        if (acceptsWrites && clients.Where(one => one.Value.MayWrite).ToList() is [var (first, _), ..])
+        {
+            var socket = Path.ChangeExtension(path, null);
+            log.LogWarning("Process {Process} may only read {Path}, which process {Writer} has.", pid, socket, first);
+            client.Right = Right.Reader;
+        }
+        if (client.Identity is { } process)
+        {
+            visitors.Add(process);
+        }
+        return clients[pid] = client;
+    }
+
+    void Remove(Func<int, Client, bool> isGone)
+    {
+        soleWriter = Nobody;
+        foreach (var (pid, client) in clients)
+        {
+            if (isGone(pid, client))
+            {
+                clients.Remove(pid);
+            }
+        }
+    }
+
+    void Save()
+    {
+        var hasFailedBefore = retry is not null;
+        retry?.Dispose();
+        retry = null;
+        var lines = clients.Values.Where(client => client.Identity is not null)
+            .Select(client => LineOf(client.Identity!.Value, client.Right)).ToList();
+        try
+        {
+            if (lines is [])
+            {
+                File.Delete(path);
+                return;
+            }
+            File.WriteAllLines(path + ".new", lines);
+            File.Move(path + ".new", path, overwrite: true);
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            if (!hasFailedBefore)
+            {
+                log.LogWarning("{Path} is not written, so a restarted node could admit two writers: {Message}", path, refused.Message);
+            }
+            retry = isDisposed ? null : new Timer(_ => Retry(), null, RetryInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    void Retry()
+    {
+        lock (guard)
+        {
+            if (retry is not null)
+            {
+                Save();
+            }
+        }
+    }
+
+    /// <param name="identity">Null for a process that is not visible from here.</param>
+    sealed class Client(ProcessIdentity? identity)
+    {
+        public ProcessIdentity? Identity => identity;
+
+        public bool HasExited => identity is { IsAlive: false };
+
+        public bool MayWrite => Right is Right.Undecided or Right.Writer;
+
+        public Right Right { get; set; }
+
+        /// <summary>It was a client of a previous server, and has not reconnected.</summary>
+        public bool IsAbsent { get; set; }
     }
 }

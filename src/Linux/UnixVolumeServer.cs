@@ -29,16 +29,16 @@ sealed class UnixVolumeServer : IVolumeServer
 
     public IServedVolume Serve(string socketPath, INbdExport export)
     {
-        var clients = KeepsClients ? new SocketClients(socketPath) : null;
-        var own = options with
-        {
-            ClientsChanged = clients is null ? null : clients.Changed, Admit = Guests is null ? null : Guests.AdmitTo,
-            AbsentWriters = clients is null ? null : clients.AbsentWriters, StreamOf = StreamOf, Logger = Log,
-        };
+        var clients = KeepsClients ? new SocketClients(socketPath, Log) : null;
+        var own = options with { Clients = clients, Admit = Guests is null ? null : Guests.AdmitTo, StreamOf = StreamOf, Logger = Log };
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }
 
-    public IReadOnlyList<string> FormerUsers(string socketPath) => new SocketClients(socketPath).Describe([]);
+    public IReadOnlyList<string> FormerUsers(string socketPath)
+    {
+        using var clients = new SocketClients(socketPath, Log);
+        return clients.Describe([]);
+    }
 
     public Stream StreamOf(Socket socket)
     {
@@ -57,11 +57,26 @@ sealed class UnixVolumeServer : IVolumeServer
     {
         public string SocketPath => server.SocketPath;
 
+        SocketClients? Clients => clients;
+
         public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
             clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
 
         public void ForgetUsers() => clients?.Forget();
 
-        public ValueTask DisposeAsync() => server.DisposeAsync();
+        public void DenyWriting(IServedVolume? top)
+        {
+            // The users of a mapped device are not known.
+            if (top is null or Served)
+            {
+                clients?.DenyWriting((top as Served)?.Clients);
+            }
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            await server.DisposeAsync();
+            clients?.Dispose();
+        }
     }
 }

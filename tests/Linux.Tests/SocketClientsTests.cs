@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.DataPath;
 using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
@@ -98,7 +99,8 @@ public sealed class SocketClientsTests
 
         Assert.Equal(1u, (await stray.SimpleReplyAsync()).Error);
         await served.DisposeAsync();
-        Assert.Equal([guest.Id], new SocketClients(path).AbsentWriters());
+        using var record = new SocketClients(path, NullLogger.Instance);
+        Assert.Equal((false, true), (record.ClaimWriting(Environment.ProcessId), record.ClaimWriting(guest.Id)));
         guest.Kill();
     }
 
@@ -108,7 +110,7 @@ public sealed class SocketClientsTests
         using var scratch = new ScratchFile(0);
         // This process' id, and another start.
         File.WriteAllLines(scratch.Beside("s.clients"), [$"{Environment.ProcessId} 1", "rubbish"]);
-        Assert.Empty(new SocketClients(scratch.Beside("s")).Describe([]));
+        Assert.Empty(new UnixVolumeServer().FormerUsers(scratch.Beside("s")));
     }
 
     static VolumeExport Export()

@@ -18,8 +18,8 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
     /// <inheritdoc cref="NbdSession.IsReader"/>
     public bool IsReader { get => agreed.IsReader; set => agreed.IsReader = value; }
 
-    /// <summary>Called before each change that the export can accept.</summary>
-    public Action<NbdConnection>? BeforeChange { get; init; }
+    /// <inheritdoc cref="INbdClients.ClaimWriting"/>
+    public Func<bool>? ClaimWriting { get; init; }
 
     /// <summary>Completes when the connection is closed and none of its requests is in flight.</summary>
     public Task Drained => inFlight.Drained;
@@ -119,9 +119,9 @@ internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerO
                 return;
             }
 
-            if (request.Changes && !IsReader && export.AcceptsWrites)
+            if (request.Changes && !IsReader && export.AcceptsWrites && ClaimWriting?.Invoke() == false)
             {
-                BeforeChange?.Invoke(this);
+                IsReader = true;
             }
 
             var error = request.Check(export, session);

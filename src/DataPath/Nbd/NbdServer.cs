@@ -25,7 +25,6 @@ public sealed class NbdServer : IAsyncDisposable
     readonly Dictionary<NbdConnection, Client> clients = [];
     readonly Task accepting;
     int stopped;
-    volatile bool hasOneWriter;
 
     NbdServer(string path, INbdExport export, NbdServerOptions options, Socket listener)
     {
@@ -260,67 +259,19 @@ public sealed class NbdServer : IAsyncDisposable
             var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
             var connection = new NbdConnection(client.Stream, export, options, orphans)
             {
-                IsReader = HasOtherWriter(client.Process), BeforeChange = options.AbsentWriters is null ? null : KeepOthersFromWriting,
+                ClaimWriting = () => options.Clients?.ClaimWriting(client.Process) ?? true,
             };
             clients.Add(connection, client);
-            hasOneWriter = false;
             ReportClients();
+            connection.IsReader = options.Clients?.IsReader(client.Process) ?? false;
             // Run outside this lock, and without the activating caller's execution context, which every await would have to restore.
             ThreadPool.UnsafeQueueUserWorkItem(state => _ = ServeAsync(connection, client, ended), null);
         }
     }
 
-    /// <summary>R10: QEMU's image lock does not work over NBD, so a process that comes second gets a read-only export.</summary>
-    bool HasOtherWriter(int process)
-    {
-        if (options.AbsentWriters is null || !export.AcceptsWrites)
-        {
-            return false;
-        }
-
-        var writers = clients.Where(pair => !pair.Key.IsReader && !IsClosedByPeer(pair.Value.Socket)).Select(pair => pair.Value.Process)
-            .Concat(options.AbsentWriters()).ToList();
-        if (writers is [] || writers.Contains(process))
-        {
-            return false;
-        }
-
-        options.Logger.LogWarning("Process {Process} may only read {Path}, which process {Writer} has.", process, SocketPath, writers[0]);
-        return true;
-    }
-
-    /// <summary>Several processes may have connected before the volume became writable. The first one that writes gets it.</summary>
-    void KeepOthersFromWriting(NbdConnection writer)
-    {
-        if (hasOneWriter)
-        {
-            return;
-        }
-
-        lock (guard)
-        {
-            if (writer.IsReader || stop.IsCancellationRequested)
-            {
-                return;
-            }
-
-            var others = clients.Where(pair => !pair.Key.IsReader && pair.Value.Process != clients[writer].Process).ToList();
-            if (others is not [])
-            {
-                others.ForEach(other => other.Key.IsReader = true);
-                ReportClients();
-            }
-
-            hasOneWriter = true;
-        }
-    }
-
-    void ReportClients()
-    {
-        var all = Processes();
-        var writers = clients.Where(pair => !pair.Key.IsReader).Select(pair => pair.Value.Process);
-        options.ClientsChanged?.Invoke(all, [.. all.Except(writers)]);
-    }
+    void ReportClients() => options.Clients?.Changed(
+        [.. clients.Values.Where(client => !IsClosedByPeer(client.Socket)).Select(client => client.Process).Distinct()],
+        export.AcceptsWrites);
 
     async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)
     {

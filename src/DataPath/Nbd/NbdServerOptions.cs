@@ -34,15 +34,8 @@ public sealed record NbdServerOptions
     /// <summary>Grants other users access to the socket. Called with its temporary path, before it is renamed into place.</summary>
     public Action<string>? Admit { get; init; }
 
-    /// <summary>
-    /// Called with the connected process ids, and those of them that may only read, at each change except while the server is stopping.
-    /// </summary>
-    public Action<IReadOnlyList<int>, IReadOnlyList<int>>? ClientsChanged { get; init; }
-
-    /// <summary>
-    /// Returns the writers that have lost their connection and may return. If this is set, only one process at a time may write.
-    /// </summary>
-    public Func<IReadOnlyList<int>>? AbsentWriters { get; init; }
+    /// <summary>If this is null, every client may write.</summary>
+    public INbdClients? Clients { get; init; }
 
     public ILogger Logger { get; init; } = NullLogger.Instance;
 

@@ -66,6 +66,24 @@ public sealed class DeactivationTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task R10_the_users_of_a_closed_parent_or_incoming_disk_may_never_write_to_it(bool isIncoming)
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var (parent, top) = (await term.CreateAsync(), Guid.Parse("eeeeeeee-0000-0000-0000-000000000002"));
+        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{parent}" });
+        term.Lun.Poke(MovePools.OffsetOf(term, top), MarkingImager.Mark);
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var chains = host.Volumes().Chains;
+        await chains.ActivateAsync($"{top}", readOnly: isIncoming, incoming: isIncoming);
+
+        await chains.DeactivateAsync(top, null, force: true);
+
+        Assert.Equal(isIncoming ? [($"{top}", false), ($"{parent}", true)] : [($"{parent}", true)], host.Denied);
+    }
+
+    [Theory]
     [InlineData("nothing")]
     [InlineData("reduced")]
     [InlineData("created again")]

@@ -95,6 +95,9 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     /// <summary>The programs that have lost one volume, by its name.</summary>
     public Dictionary<string, string[]> Outlived { get; } = [];
 
+    /// <summary>The volumes whose users may never write again, and whether those of the disk's top were spared.</summary>
+    public List<(string Volume, bool SparesTop)> Denied { get; } = [];
+
     public IReadOnlyList<string> FormerUsers(string socketPath) =>
         [.. Programs, .. Outlived.GetValueOrDefault(Path.GetFileNameWithoutExtension(socketPath), [])];
 
@@ -127,6 +130,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
         public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([.. host.Programs]);
 
         public void ForgetUsers() => host.Programs.Clear();
+
+        public void DenyWriting(IServedVolume? top) => host.Denied.Add((Path.GetFileNameWithoutExtension(path), top is not null));
 
         public ValueTask DisposeAsync()
         {

@@ -129,6 +129,12 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             {
                 throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
             }
+            var top = activator.Find(volume);
+            if (top is { ReadOnly: true } && (top.Export.AwaitsGuest || RoleOf(view, volume) == VolumeRole.Internal))
+            {
+                // R10: such a volume announces writes, so a QEMU that loses it may have opened it for writing.
+                top.Served.DenyWriting(top: null);
+            }
             await activator.DeactivateAsync(volume, slot, force);
             orphans.Remove(volume);
             if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
@@ -137,7 +143,13 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 // If the disk was not active, release only idle layers: after a merge, a guest may be running on its parent.
                 var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
                 var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
-                await ReleaseAsync([.. own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open)], force);
+                var parents = own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open).ToList();
+                // R10: a QEMU with the options from before a snapshot takes a parent for the disk.
+                foreach (var parent in parents.Where(parent => RoleOf(view, parent) != VolumeRole.Shared))
+                {
+                    activator.Find(parent)?.Served.DenyWriting(top?.Served);
+                }
+                await ReleaseAsync(parents, force);
             }
         }
         finally
@@ -289,6 +301,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             below.Remove(volume);
         }
     }
+
+    static VolumeRole? RoleOf(DomainView view, Guid volume) => view.Find(volume)?.Slot?.Role;
 
     static IReadOnlyList<VolumeInfo> Chain(DomainView view, string reference) => GuestDisk.Chain(view.Find(reference), view.Find);
 
