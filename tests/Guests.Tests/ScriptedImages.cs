@@ -11,6 +11,9 @@ sealed class ScriptedImages(string socket)
     /// <summary>The nodes that the device uses, top first.</summary>
     public List<string> Chain { get; } = ["disk"];
 
+    /// <summary>The nodes whose lazy refcounts are not up to date.</summary>
+    public HashSet<string> Dirty { get; } = [];
+
     public long SizeBytes { get; set; } = GuestWorld.DiskBytes;
 
     /// <summary>The kind of the device's first error. With -blockdev, QEMU never resets it.</summary>
@@ -56,6 +59,6 @@ sealed class ScriptedImages(string socket)
     object Describe(string node, string driver, string image) => new
     {
         NodeName = node, Drv = driver, File = $"nbd+unix:///?socket={Sockets[image]}", Ro = Chain.IndexOf(image) > 0,
-        Image = new { VirtualSize = SizeBytes },
+        Image = new { VirtualSize = SizeBytes, DirtyFlag = Dirty.Contains(node) },
     };
 }

@@ -12,7 +12,11 @@ public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPers
 /// <param name="Path">The path of that socket, device or file; empty for other protocols.</param>
 /// <param name="KeepsBitmaps">The image can store persistent bitmaps (qcow2 version 3).</param>
 public sealed record OpenImage(string Node, string FileNode, string Path, string Format, long SizeBytes, bool ReadOnly, bool KeepsBitmaps,
-    IReadOnlyList<DirtyBitmap> Bitmaps, bool HasSubclusters = false);
+    IReadOnlyList<DirtyBitmap> Bitmaps, bool HasSubclusters = false)
+{
+    /// <summary>The image has lazy refcounts that are not up to date.</summary>
+    public bool IsDirty { get; init; }
+}
 
 /// <summary>The backing chain of a QEMU device or export.</summary>
 /// <param name="Root">The node that the device or export is attached to. It may be a filter above the first image.</param>
@@ -91,6 +95,6 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
             [
                 .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(
                     bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))),
-            ], qcow2?.Flag("extended-l2") == true);
+            ], qcow2?.Flag("extended-l2") == true) { IsDirty = node.Member("image")?.Flag("dirty-flag") == true };
     }
 }

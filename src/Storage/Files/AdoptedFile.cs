@@ -128,7 +128,7 @@ sealed class AdoptedFile : IAsyncDisposable
         string? problem;
         try
         {
-            // QEMU rebuilds the counts of a dirty image before it writes.
+            // QEMU rebuilds the counts of a dirty image when it opens it for writing, and a live merge into one is refused.
             problem = await Qcow2Check.RunAsync(image) is { Corruptions: > 0, Dirty: false } ? "its reference counts are wrong" : null;
         }
         catch (Qcow2Refused refused)

@@ -25,6 +25,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             throw Refusal.Unsupported($"volume {upper.Name} has subclusters, and QEMU before 8.2 can crash when it pulls into such a "
                 + $"volume. {(parentCannotGrow ? "Repeat the command while the guest is off." : "Omit --pull.")}");
         }
+        RefuseDirtyLayers(disk, merge.Pull ? [depth] : [depth + 1, depth - 1]);
         // Skip the estimate for a resumed commit, which waits for space instead, and for a commit into a template, which the SPM refuses.
         if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
             && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))
@@ -62,6 +63,17 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         Work.SaveBestEffort(Work.Note with { HasStarted = true });
         guest.Watch.PollNow();
+    }
+
+    /// <summary>QEMU repairs lazy refcounts when it opens an image for writing, but not when it reopens a backing image.</summary>
+    /// <param name="written">The depths of the layers that the merge writes to.</param>
+    static void RefuseDirtyLayers(LiveDisk disk, int[] written)
+    {
+        if (written.Where(depth => depth > 0 && disk.Chain.Images.ElementAtOrDefault(depth) is { IsDirty: true }).ToList() is [var at, ..])
+        {
+            throw Refusal.Conflict($"volume {disk.Volumes[at].Name} has lazy refcounts and was not closed cleanly, so QEMU would "
+                + "overwrite its data in a live merge. Repeat the command while the guest is off.");
+        }
     }
 
     public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
