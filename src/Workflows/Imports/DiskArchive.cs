@@ -43,7 +43,8 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
     {
         await using var zip = new ZipArchive(archive);
         var files = zip.Entries.Where(one => (one.ExternalAttributes >> 16 & UnixTypeMask) != UnixLink);
-        var entry = zip.GetEntry(Choose(files.Select(one => (one.FullName, one.Length))))!;
+        var chosen = Choose(files.Select(one => (one.FullName, one.Length)));
+        var entry = files.First(one => one.FullName == chosen);
         await using var content = !entry.IsEncrypted ? await entry.OpenAsync(stop)
             : throw Refusal.Unsupported($"{name} is encrypted. Extract it with 'unzip', and import the extracted file.");
         var (piece, total, crc) = (new byte[SparseFile.PieceBytes], 0L, uint.MaxValue);
@@ -77,9 +78,11 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         var files = File.ReadLines(listing).Select(line => ListedFile().Match(line)).Where(line => line.Success)
             .Select(line => (line.Groups["name"].Value, long.Parse(line.Groups["size"].Value, CultureInfo.InvariantCulture)));
         var member = Choose(files);
+        bool IsMember(Group path) => OvaArchive.KeyOf(path.Value) == OvaArchive.KeyOf(member);
+
         // tar stores a file that is named twice as a link to itself.
         var links = File.ReadLines(listing).Select(line => ListedLink().Match(line).Groups);
-        if (links.Any(link => link["name"].Value == member && link["target"].Value != member))
+        if (links.Any(link => IsMember(link["name"]) && !IsMember(link["target"])))
         {
             throw SeveralVersions(member);
         }

@@ -80,6 +80,11 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 {
                     members[KeyOf(entry.Name)] = data;
                 }
+                else if (KeyOf(entry.LinkName) != KeyOf(entry.Name))
+                {
+                    // A link or an empty file replaces an earlier version of the member.
+                    members.Remove(KeyOf(entry.Name));
+                }
             }
         }
         catch (InvalidDataException) when (members.Count == 0)
@@ -177,7 +182,8 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         return members.GetValueOrDefault(KeyOf(memberFolder + href)) ?? (elsewhere is [var only] ? only.Value : null);
     }
 
-    static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
+    /// <summary>The same text for all spellings of a member's path.</summary>
+    public static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
 
     /// <summary>A descriptor must not be able to import an arbitrary file of this host, so neither links nor '..' are followed.</summary>
     Stream? OpenBeside(string href)

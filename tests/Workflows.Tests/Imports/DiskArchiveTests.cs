@@ -10,12 +10,12 @@ public sealed class DiskArchiveTests : IDisposable
     public void Dispose() => Directory.Delete(root, recursive: true);
 
     [Theory]
-    [InlineData(TarEntryType.RegularFile)]
-    [InlineData(TarEntryType.HardLink)]
-    [InlineData(TarEntryType.SymbolicLink)]
-    public async Task A_later_version_of_the_disk_is_noticed_whatever_its_type(TarEntryType type)
+    [InlineData(TarEntryType.RegularFile, "disk.img")]
+    [InlineData(TarEntryType.HardLink, "./disk.img")]
+    [InlineData(TarEntryType.SymbolicLink, "disk.img")]
+    public async Task A_later_version_of_the_disk_is_noticed_whatever_its_type(TarEntryType type, string name)
     {
-        var (archive, later) = ($"{root}/disk.tar", new UstarTarEntry(type, "disk.img"));
+        var (archive, later) = ($"{root}/disk.tar", new UstarTarEntry(type, name));
         if (type is TarEntryType.HardLink or TarEntryType.SymbolicLink)
         {
             later.LinkName = "new.img";

@@ -20,6 +20,7 @@ public sealed class OvaArchiveTests : IDisposable
     [InlineData(Namesakes, "vm.ovf data/d.img", "is missing")]
     [InlineData("href='d.img'|href='data/d.img'", "vm.ovf data/d.img", "is missing")]
     [InlineData("href='d.img'", "vm.ovf a/d.img b/d.img", "is missing")]
+    [InlineData("href='d.img'", "vm.ovf d.img ./d.img", "is missing")]
     [InlineData("href='d.img'", "old/vm.ovf old/d.img new/vm.ovf new/d.img", "several descriptors")]
     public async Task A_package_that_contradicts_its_descriptor_is_refused(string files, string members, string words)
     {
@@ -58,7 +59,7 @@ public sealed class OvaArchiveTests : IDisposable
         Assert.Equal(expected, warnings.Count);
     }
 
-    /// <summary>Each disk's content is the name of its member.</summary>
+    /// <summary>Each disk's content is the name of its member, except that './d.img' is empty.</summary>
     async Task<string> ExtractFirstDiskAsync(string files, string members, string capacity = "", Action<string>? warn = null)
     {
         var disks = files.Split('|').Select((attributes, id) => $"<File id='{id}' {attributes}/><Disk fileRef='{id}' {capacity}/>");
@@ -71,6 +72,7 @@ public sealed class OvaArchiveTests : IDisposable
                 {
                     ".ovf" => descriptor,
                     ".mf" => $"SHA1(d.000000000)= {new string('a', 40)}\nSHA1(d.000000001)= {new string('b', 40)}\n",
+                    _ when name == "./d.img" => "",
                     _ => name,
                 }));
                 await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = content });
