@@ -17,7 +17,7 @@ static class Operators
 
     /// <returns>The caller's name, or only its address if it is anonymous.</returns>
     public static string? CallerName(HttpContext context) => Access.CallerOf(context) is { IsAnonymous: false } caller
-        ? caller.HasToken ? $"{caller.Who} at {AddressOf(context)}" : caller.Who : AddressOf(context);
+        ? caller.HasToken && AddressOf(context) is { } address ? $"{caller.Who} at {address}" : caller.Who : AddressOf(context);
 
     /// <returns>Null for a client on the node's Unix socket.</returns>
     public static string? AddressOf(HttpContext context) => Access.CallerOf(context)?.From ?? OwnAddressOf(context);
