@@ -49,8 +49,8 @@ interface ILiveVolume
     /// <returns>False if this kind of device cannot hold requests.</returns>
     Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads);
 
-    /// <summary>Whether a socket stands by for a guest that migrates to this host.</summary>
-    bool AwaitsGuest => false;
+    /// <summary>Whether a socket holds the requests of a guest that has migrated away, and whose QEMU has dropped its tables.</summary>
+    bool IsYielded => false;
 
     /// <summary>Rejects new I/O and waits for the writes in flight. A device-mapper device that is open stays active.</summary>
     /// <param name="limit">How long to wait; the outcome reports any writes that are still in flight.</param>

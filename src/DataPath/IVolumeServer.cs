@@ -25,8 +25,18 @@ interface IServedVolume : IAsyncDisposable
     Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([]);
 
     /// <summary>R10: records that the present users must never write to the volume, even if they connect to a later socket.</summary>
-    /// <param name="top">Spares the users of this volume, which have opened this one only as its backing volume.</param>
-    void DenyWriting(IServedVolume? top)
+    /// <param name="writersOnly">Spares those that have connected while the volume accepted no writes, and have never written.</param>
+    void DenyWriting(bool writersOnly)
+    {
+    }
+
+    /// <summary>R10: denies writing to the users of this backing volume that do not have the disk's top volume too.</summary>
+    void ReserveForUsersOf(IServedVolume top)
+    {
+    }
+
+    /// <summary>Forgets the users of a disk that was closed, which had this volume only as its backing volume.</summary>
+    void ForgetUsersOf(IServedVolume top)
     {
     }
 

@@ -14,7 +14,7 @@ public sealed partial class VolumeExport
 
     bool INbdExport.AcceptsWrites => !readOnly || standby is not null;
 
-    bool ILiveVolume.AwaitsGuest => standby is { HoldsReads: false };
+    bool ILiveVolume.IsYielded => standby is { HoldsReads: true };
 
     // QEMU aborts if it reads beyond the size that was advertised to it.
     long ILiveVolume.AddressableBytes => options.AnnouncedBytes;

@@ -52,7 +52,10 @@ sealed class SocketClients : INbdClients, IDisposable
 
     enum Right
     {
+        /// <summary>It connected while the volume accepted no writes.</summary>
         Undecided,
+
+        /// <summary>It came first to a volume that accepted writes, or was the first to write.</summary>
         Writer,
 
         /// <summary>It came second, and got a read-only export.</summary>
@@ -65,7 +68,7 @@ sealed class SocketClients : INbdClients, IDisposable
         Denied,
     }
 
-    public void Changed(IReadOnlyList<int> connected, bool acceptsWrites)
+    public void Changed(IReadOnlyList<int> connected, bool acceptsWrites, bool isReadOnly = false)
     {
         lock (guard)
         {
@@ -73,7 +76,9 @@ sealed class SocketClients : INbdClients, IDisposable
             visitors.RemoveWhere(process => !process.IsAlive);
             foreach (var pid in connected)
             {
-                (clients.GetValueOrDefault(pid) ?? Add(pid, acceptsWrites)).IsAbsent = false;
+                var client = clients.GetValueOrDefault(pid) ?? Add(pid, acceptsWrites);
+                // A QEMU that needs to write hangs up on a read-only export and tries again, so that does not count as closing it.
+                client.IsAbsent &= isReadOnly && client.Right is Right.Writer or Right.Denied;
             }
             Save();
         }
@@ -116,20 +121,24 @@ sealed class SocketClients : INbdClients, IDisposable
         }
     }
 
-    /// <param name="spared">The processes that have used this other socket keep their rights.</param>
-    public void DenyWriting(SocketClients? spared)
+    /// <inheritdoc cref="DataPath.IServedVolume.DenyWriting"/>
+    public void DenyWriting(bool writersOnly) => Deny(client => writersOnly ? client.Right == Right.Writer : client.MayWrite);
+
+    /// <summary>Denies writing to the clients that have not used that other socket.</summary>
+    public void ReserveForVisitorsOf(SocketClients top)
     {
-        var known = spared?.Visitors() ?? [];
+        var known = top.Visitors();
+        Deny(client => client is { MayWrite: true, Identity: { } process } && !known.Contains(process));
+    }
+
+    /// <summary>Forgets the clients that have used that other socket, unless they are denied here.</summary>
+    public void ForgetVisitorsOf(SocketClients top)
+    {
+        var known = top.Visitors();
         lock (guard)
         {
-            var strangers = clients.Values.Where(client => client is { MayWrite: true, Identity: { } process } && !known.Contains(process))
-                .ToList();
-            if (strangers is not [])
-            {
-                strangers.ForEach(client => client.Right = Right.Denied);
-                soleWriter = Nobody;
-                Save();
-            }
+            Remove((_, client) => client is { Right: not Right.Denied, Identity: { } process } && known.Contains(process));
+            Save();
         }
     }
 
@@ -185,6 +194,19 @@ sealed class SocketClients : INbdClients, IDisposable
         }
     }
 
+    void Deny(Func<Client, bool> isDenied)
+    {
+        lock (guard)
+        {
+            foreach (var client in clients.Values.Where(isDenied))
+            {
+                client.Right = Right.Denied;
+            }
+            soleWriter = Nobody;
+            Save();
+        }
+    }
+
     HashSet<ProcessIdentity> Visitors()
     {
         lock (guard)
@@ -195,7 +217,7 @@ sealed class SocketClients : INbdClients, IDisposable
 
     Client Add(int pid, bool acceptsWrites)
     {
-        var client = new Client(ProcessIdentity.Of(pid));
+        var client = new Client(ProcessIdentity.Of(pid)) { Right = acceptsWrites ? Right.Writer : Right.Undecided };
         if (acceptsWrites && clients.Where(one => one.Value.MayWrite).ToList() is [var (first, _), ..])
         {
             var socket = Path.ChangeExtension(path, null);

@@ -64,14 +64,23 @@ sealed class UnixVolumeServer : IVolumeServer
 
         public void ForgetUsers() => clients?.Forget();
 
-        public void DenyWriting(IServedVolume? top)
+        public void ForgetUsersOf(IServedVolume top)
         {
-            // The users of a mapped device are not known.
-            if (top is null or Served)
+            if (top is Served { Clients: { } above })
             {
-                clients?.DenyWriting((top as Served)?.Clients);
+                clients?.ForgetVisitorsOf(above);
             }
         }
+
+        public void ReserveForUsersOf(IServedVolume top)
+        {
+            if (top is Served { Clients: { } above })
+            {
+                clients?.ReserveForVisitorsOf(above);
+            }
+        }
+
+        public void DenyWriting(bool writersOnly) => clients?.DenyWriting(writersOnly);
 
         public async ValueTask DisposeAsync()
         {

@@ -68,10 +68,56 @@ public sealed class SocketRightsTests : IDisposable
         top.Changed([], acceptsWrites: true);
         parent.Changed([Guest, Stale], acceptsWrites: false);
 
-        parent.DenyWriting(spared: top);
+        parent.ForgetVisitorsOf(top);
+        parent.DenyWriting(writersOnly: false);
         parent.Forget();
 
         Assert.StartsWith($"process {Stale} ", Assert.Single(new UnixVolumeServer().FormerUsers(scratch.Beside("s"))));
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public void A_restarted_node_still_knows_which_process_got_a_volume_for_writing(bool acceptedWrites, int remembered)
+    {
+        using (var before = Open())
+        {
+            before.Changed([Guest], acceptedWrites);
+        }
+        using var clients = Open();
+
+        clients.DenyWriting(writersOnly: true);
+        clients.Forget();
+
+        Assert.Equal(remembered, new UnixVolumeServer().FormerUsers(scratch.Beside("s")).Count);
+    }
+
+    [Fact]
+    public void A_writer_that_hangs_up_on_a_read_only_export_is_still_a_user()
+    {
+        using (var before = Open())
+        {
+            before.Changed([Guest], acceptsWrites: true);
+        }
+        using var clients = Open();
+
+        clients.Changed([Guest], acceptsWrites: false, isReadOnly: true);
+        clients.Changed([], acceptsWrites: false, isReadOnly: true);
+
+        Assert.Single(clients.Describe([]));
+    }
+
+    [Fact]
+    public void The_target_of_a_merge_goes_to_the_guest_of_the_disk_even_if_another_process_writes_first()
+    {
+        using var top = Open("top");
+        using var parent = Open();
+        top.Changed([Guest], acceptsWrites: true);
+        parent.Changed([Guest, Stale], acceptsWrites: false);
+
+        parent.ReserveForVisitorsOf(top);
+
+        Assert.Equal((false, true), (parent.ClaimWriting(Stale), parent.ClaimWriting(Guest)));
     }
 
     [Fact]

@@ -5,7 +5,8 @@ namespace OvirtSpm.DataPath.Nbd;
 public interface INbdClients
 {
     /// <summary>Called at each connection and disconnection, except while the server is stopping.</summary>
-    void Changed(IReadOnlyList<int> connected, bool acceptsWrites);
+    /// <param name="isReadOnly">The export announces that it is read-only.</param>
+    void Changed(IReadOnlyList<int> connected, bool acceptsWrites, bool isReadOnly);
 
     /// <summary>Whether the process gets a read-only export.</summary>
     bool IsReader(int process);

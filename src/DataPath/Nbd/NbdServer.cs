@@ -271,7 +271,7 @@ public sealed class NbdServer : IAsyncDisposable
 
     void ReportClients() => options.Clients?.Changed(
         [.. clients.Values.Where(client => !IsClosedByPeer(client.Socket)).Select(client => client.Process).Distinct()],
-        export.AcceptsWrites);
+        export.AcceptsWrites, export.ReadOnly);
 
     async Task ServeAsync(NbdConnection connection, Client client, TaskCompletionSource ended)
     {

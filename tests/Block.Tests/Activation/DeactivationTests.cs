@@ -80,7 +80,7 @@ public sealed class DeactivationTests
 
         await chains.DeactivateAsync(top, null, force: true);
 
-        Assert.Equal(isIncoming ? [($"{top}", false), ($"{parent}", true)] : [($"{parent}", true)], host.Denied);
+        Assert.Equal(isIncoming ? [($"{top}", true), ($"{parent}", false)] : [($"{parent}", false)], host.Denied);
     }
 
     [Theory]

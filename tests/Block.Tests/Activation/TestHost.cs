@@ -95,8 +95,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     /// <summary>The programs that have lost one volume, by its name.</summary>
     public Dictionary<string, string[]> Outlived { get; } = [];
 
-    /// <summary>The volumes whose users may never write again, and whether those of the disk's top were spared.</summary>
-    public List<(string Volume, bool SparesTop)> Denied { get; } = [];
+    /// <summary>The volumes whose users may never write again, and whether that concerns only the writers.</summary>
+    public List<(string Volume, bool WritersOnly)> Denied { get; } = [];
 
     public IReadOnlyList<string> FormerUsers(string socketPath) =>
         [.. Programs, .. Outlived.GetValueOrDefault(Path.GetFileNameWithoutExtension(socketPath), [])];
@@ -131,7 +131,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
 
         public void ForgetUsers() => host.Programs.Clear();
 
-        public void DenyWriting(IServedVolume? top) => host.Denied.Add((Path.GetFileNameWithoutExtension(path), top is not null));
+        public void DenyWriting(bool writersOnly) => host.Denied.Add((Path.GetFileNameWithoutExtension(path), writersOnly));
 
         public ValueTask DisposeAsync()
         {

@@ -47,6 +47,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         // A commit writes the header of the volume above, too.
         foreach (var written in new[] { target, merge.Pull || depth == 0 ? disk.Top : disk.Volumes[depth - 1] }.Where(volume => volume != disk.Top))
         {
+            Host.Volumes.Reserve(written.Uuid, disk.Top.Uuid);
             await Host.Volumes.SetUseAsync(written.Uuid, LayerUse.Target);
         }
         var control = await guest.ControlAsync();

@@ -130,10 +130,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
             }
             var top = activator.Find(volume);
-            if (top is { ReadOnly: true } && (top.Export.AwaitsGuest || RoleOf(view, volume) == VolumeRole.Internal))
+            if (top is { ReadOnly: true, Export.IsYielded: false })
             {
-                // R10: such a volume announces writes, so a QEMU that loses it may have opened it for writing.
-                top.Served.DenyWriting(top: null);
+                // R10: an incoming disk and a snapshot announce writes, so a QEMU that loses one may have opened it for writing.
+                top.Served.DenyWriting(writersOnly: view.Find(volume)?.Slot?.Role != VolumeRole.Internal);
             }
             await activator.DeactivateAsync(volume, slot, force);
             orphans.Remove(volume);
@@ -144,10 +144,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
                 var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
                 var parents = own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open).ToList();
-                // R10: a QEMU with the options from before a snapshot takes a parent for the disk.
-                foreach (var parent in parents.Where(parent => RoleOf(view, parent) != VolumeRole.Shared))
+                // The users of a mapped device are not known.
+                if (top is { Export.OutlivesNode: false })
                 {
-                    activator.Find(parent)?.Served.DenyWriting(top?.Served);
+                    DenyStrangers(top, own.Skip(1), parents);
                 }
                 await ReleaseAsync(parents, force);
             }
@@ -206,6 +206,20 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         finally
         {
             changing.Release();
+        }
+    }
+
+    /// <summary>R10: a QEMU with the options from before a snapshot takes a parent for the disk, and could write after a merge.</summary>
+    void DenyStrangers(ActiveVolume top, IEnumerable<VolumeInfo> parents, List<Guid> closing)
+    {
+        foreach (var parent in parents)
+        {
+            var served = activator.Find(parent.Uuid)?.Served;
+            served?.ForgetUsersOf(top.Served);
+            if (closing.Contains(parent.Uuid) && parent.Slot?.Role != VolumeRole.Shared)
+            {
+                served?.DenyWriting(writersOnly: false);
+            }
         }
     }
 
@@ -301,8 +315,6 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             below.Remove(volume);
         }
     }
-
-    static VolumeRole? RoleOf(DomainView view, Guid volume) => view.Find(volume)?.Slot?.Role;
 
     static IReadOnlyList<VolumeInfo> Chain(DomainView view, string reference) => GuestDisk.Chain(view.Find(reference), view.Find);
 

@@ -63,6 +63,14 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task ExtendAsync(Guid volume, long bytes) => extend($"{volume}", bytes);
 
+    public void Reserve(Guid volume, Guid top)
+    {
+        if (activator.Find(top) is { } disk)
+        {
+            activator.Find(volume)?.Served.ReserveForUsersOf(disk.Served);
+        }
+    }
+
     public Task SetUseAsync(Guid volume, LayerUse use) => chains.SetAccessAsync(volume, use);
 
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => chains.CloseAsync(volume, formerChild);
