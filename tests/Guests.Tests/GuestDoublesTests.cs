@@ -4,7 +4,7 @@ using OvirtSpm.Guests.Definitions;
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>A guest or one of its disks exists twice, as when a lost domain has returned after a restore.</summary>
-public sealed class GuestDoublesTests
+public sealed class GuestDoublesTests : IDisposable
 {
     static readonly DomainXml Guest = DomainXml.Parse($"""
         <domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid><devices>
@@ -12,6 +12,24 @@ public sealed class GuestDoublesTests
           <disk><source image='{Guid.AllBitsSet}' alias='template'/><target dev='vdb'/><readonly/></disk>
         </devices></domain>
         """);
+
+    readonly DirectoryInfo folder = Directory.CreateTempSubdirectory("spm-doubles-");
+
+    DoubleMarks Marks => new(folder.FullName);
+
+    public void Dispose() => folder.Delete(recursive: true);
+
+    [Fact]
+    public void A_silent_domain_prevents_a_start_only_until_a_former_double_is_seen_alone()
+    {
+        var own = new DefinitionStepReply(Disks: [Found("vda")]);
+        Marks.Add(Guid.AllBitsSet);
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => GuestDoubles.Refuse(Guest, [own, null], Marks)).Message);
+
+        GuestDoubles.Refuse(Guest, [own, new()], Marks);
+
+        Assert.Null(Record.Exception(() => GuestDoubles.Refuse(Guest, [own, null], Marks)));
+    }
 
     [Theory]
     [InlineData("vda", null, "'spm disk delete data --domain DOMAIN'")]
@@ -23,7 +41,7 @@ public sealed class GuestDoublesTests
         var own = new DefinitionStepReply(Disks: [Found("vda"), Found("vdb")]);
         var record = state is null ? null : new DefinitionReply("vm", Guid.AllBitsSet, "", state, null, null, []);
 
-        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, [own, new(record, Disks: [Found(target)])]));
+        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, [own, new(record, Disks: [Found(target)])], Marks));
 
         Assert.Equal(advice is null, refusal is null);
         Assert.Contains(advice ?? "", refusal?.Message ?? "");

@@ -108,10 +108,6 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return found;
     }
 
-    /// <inheritdoc cref="GuestDoubles.RefuseAsync"/>
-    public async Task RefuseDoublesAsync(RegisteredGuest guest) =>
-        await GuestDoubles.RefuseAsync(guest, await OwnAsync(guest.Definition, withWriters: false), others);
-
     /// <returns>Null if the guest has no writable disk attached on this host.</returns>
     public async Task<DiskUseReply?> UseAsync(Guid guest)
     {

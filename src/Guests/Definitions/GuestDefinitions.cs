@@ -16,6 +16,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestLocator locator;
     readonly DiskSources sources;
     readonly GuestRuns runs;
+    readonly GuestDoubles doubles;
     readonly LocalDefinitions local;
     readonly Registration registration;
     readonly GuestRestoration restoration;
@@ -28,7 +29,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     {
         this.saved = saved;
         (host, this.folder, store, sources) = (disks.Host, folder, new(disks), new(disks, poolDisks, others));
-        (locator, runDisks) = (new(store, others), new(disks, sources));
+        (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(sources, others, new(folder.Location)));
         var kept = new KeptGuests(folder, host.Log);
         var gate = new DefinitionGate(sources, runDisks, kept, folder);
         (runs, local) = (new(disks, store, sources, runDisks, kept, folder), new(sources, kept, folder));
@@ -195,7 +196,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         if (step.Action is DefinitionAction.Begin or DefinitionAction.BeginRollback or DefinitionAction.Export
             && guest.Record is { IsMoving: false })
         {
-            await sources.RefuseDoublesAsync(guest);
+            await doubles.RefuseAsync(guest);
         }
         switch (step.Action)
         {
@@ -232,6 +233,8 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return await PublishAsync(await runs.ResetAsync(guest, notes), notes);
             case DefinitionAction.Export:
                 return await export.ExportAsync(guest);
+            case DefinitionAction.Unregister when await doubles.HasOtherRecordAsync(guest):
+                return new(await registration.DropDoubleAsync(guest));
             case DefinitionAction.Unregister:
                 var removed = await registration.UnregisterAsync(guest, step.Force);
                 await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing
@@ -267,7 +270,8 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Export:
                 return await export.ExportUnregisteredAsync(step.Guest);
             default:
-                throw Refusal.NotFound($"no guest '{step.Guest}' is registered. 'spm guest list --all' shows the guests.");
+                throw Refusal.NotFound($"no guest '{step.Guest}' is registered{(step.Direct ? " in this domain" : "")}. "
+                    + "'spm guest list --all' shows the guests.");
         }
     }
 }

@@ -10,6 +10,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// .UUID.run       this host's part in the guest's last run here
 /// kept/           the archives of <see cref="KeptGuests"/>
 /// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
+/// .ID.double      a mark of <see cref="DoubleMarks"/>
 /// </code></remarks>
 /// <param name="PrivateRoot">The prefix of libvirt's paths while the node has no libvirt; empty for the host's services.</param>
 /// <param name="MayUseLibvirt">A node with any state directory can serve libvirt's hook, and must then use libvirt's own files.</param>

@@ -96,6 +96,19 @@ sealed class Registration(
         return notes.AddTo(guest.Describe());
     }
 
+    /// <summary>Removes one of two records. libvirt's definition, the firmware files and the run belong to the one that stays.</summary>
+    public async Task<DefinitionReply> DropDoubleAsync(RegisteredGuest guest)
+    {
+        var notes = new GuestNotes();
+        if (guest.Record is { } record)
+        {
+            notes.Kept.Add(kept.Keep(record));
+        }
+        await store.DeleteAsync(guest);
+        notes.Warnings.Add($"guest '{guest.Name}' stays registered in another domain");
+        return notes.AddTo(guest.Describe());
+    }
+
     /// <summary>Copies one disk from libvirt's definition to the pool's, or removes it. The user's other edits stay unsaved.</summary>
     public async Task<RegisteredGuest> SetDiskAsync(RegisteredGuest guest, string target, GuestNotes notes)
     {

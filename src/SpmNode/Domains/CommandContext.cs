@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.SpmNode.Settings;
 
 namespace OvirtSpm.SpmNode.Domains;
@@ -18,6 +19,7 @@ static class CommandContext
     {
         Domains = DomainRoute.Current ?? new DomainSet([]),
         Progress = Print(null, asJson),
+        Doubles = Doubles,
         Stop = stop,
         HasHungUp = () => HasHungUp,
         ShowBar = (label, act) => TerminalProgress.RunAsync(label, asJson, async bar =>
@@ -26,6 +28,8 @@ static class CommandContext
             return true;
         }),
     };
+
+    public static DoubleMarks Doubles { get; } = new($"{NodeOptions.DefaultState}/guests");
 
     /// <summary>Runs an operation under one progress bar.</summary>
     public static Task<T> RunAsync<T>(string label, bool asJson, CancellationToken stop, Func<WorkflowContext, Task<T>> act) =>

@@ -14,6 +14,9 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All) : DomainSet(All)
     /// <summary>The domain that the command works on.</summary>
     public DomainNode? Chosen { get; init; }
 
+    /// <summary>The user has named <see cref="Chosen"/> with <c>--domain</c>.</summary>
+    public bool IsNamed { get; init; }
+
     /// <summary>The user has named no domain, and the command chooses one itself after reading its input.</summary>
     public bool IsProvisional { get; init; }
 

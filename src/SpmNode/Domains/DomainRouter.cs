@@ -35,7 +35,7 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
                 ? throw Refusal.NotFound($"no domain '{given}' is attached: the host has only one. Omit --domain.")
                 : await InvokeAsync(command.Parsed);
         }
-        DomainRoute.Current = route = route with { Chosen = isName ? route.Get(given!) : null };
+        DomainRoute.Current = route = route with { Chosen = isName ? route.Get(given!) : null, IsNamed = isName };
         if (IsOffline)
         {
             var location = route.Chosen is null ? null : route.Chosen.Local?.Options.Lun

@@ -32,9 +32,15 @@ static class DefinitionVerbs
         var command = Verb(
             "unregister",
             "Remove a guest's definition from the pool. It keeps its disks, and becomes an ordinary libvirt domain of the host.",
-            (node, guest, parsed) => node.UnregisterGuestAsync(guest, parsed.GetValue(force)), _ => "is unregistered");
+            UnregisterAsync, _ => "is unregistered");
         command.Options.Insert(0, force);
         return command;
+
+        // With --domain, a repetition must not find the guest's other record.
+        async Task<DefinitionReply> UnregisterAsync(NodeClient node, string guest, ParseResult parsed) =>
+            DomainRoute.Current is { IsNamed: true }
+                ? (await node.StepAsync(new(DefinitionAction.Unregister, guest, Direct: true) { Force = parsed.GetValue(force) })).Guest!
+                : await node.UnregisterGuestAsync(guest, parsed.GetValue(force));
     }
 
     public static Command Start() => Verb(

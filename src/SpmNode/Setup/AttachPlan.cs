@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
 
@@ -27,7 +28,7 @@ sealed class AttachPlan(
     readonly HostServices services = new();
 
     /// <summary>The disks and guests that an attached domain has too, because they were restored while this one was detached.</summary>
-    public IReadOnlyList<string> Doubles { get; private init; } = [];
+    public IReadOnlyList<VolumeReply> Doubles { get; private init; } = [];
 
     public string File => HostDomains.FileOf(choice.Name);
 
@@ -91,6 +92,10 @@ sealed class AttachPlan(
             await Console.Error.WriteLineAsync($"spm: created domain {options.Uuid}");
         }
         preparation.Apply();
+        foreach (var twice in Doubles)
+        {
+            CommandContext.Doubles.Add(IdOf(twice));
+        }
         var (added, restarted) = (new HostDomain(choice.Name, File, options), Restarted);
         services.Run(HostServices.Gateway, ["enable"]);
         try
@@ -132,21 +137,19 @@ sealed class AttachPlan(
         }
     }
 
-    static async Task<List<string>> FindDoublesAsync(DomainAddress address, HostDomains host)
+    static async Task<List<VolumeReply>> FindDoublesAsync(DomainAddress address, HostDomains host)
     {
         static IEnumerable<VolumeReply> UniqueIn(IEnumerable<VolumeReply> volumes) =>
-            volumes.Where(volume => volume.State == "ready" && VolumePart.Of(volume) is VolumePart.Top or VolumePart.GuestRecord);
-        static string IdOf(VolumeReply volume) => volume.Guest?.ToString() ?? volume.Disk ?? volume.Image;
+            volumes.Where(volume => volume.State == "ready" && VolumePart.Of(volume) is VolumePart.Top or VolumePart.GuestRecord
+                && Guid.TryParse(volume.Image, out _));
 
         var returning = await ReadAsync(address, new ListVolumesRequest());
         var answers = await DomainQuery.AskAsync(host.All, (domain, _) => AskAsync(domain, new ListVolumesRequest()), StorageTimeout);
         var ids = UniqueIn(answers.SelectMany(answer => answer.Value ?? [])).Select(IdOf);
-        return
-        [
-            .. UniqueIn(returning).IntersectBy(ids, IdOf)
-                .Select(one => one.Guest is null ? $"disk '{one.Alias ?? one.Volume}'" : $"guest {one.Guest}"),
-        ];
+        return [.. UniqueIn(returning).IntersectBy(ids, IdOf)];
     }
+
+    static Guid IdOf(VolumeReply volume) => volume.Guest ?? Guid.Parse(volume.Disk ?? volume.Image);
 
     static async Task<TReply> AskAsync<TReply>(HostDomain domain, IPoolRequest<TReply> request)
     {

@@ -34,8 +34,8 @@ static class AttachVerb
             }
             if (plan.Doubles is not [])
             {
-                await Console.Error.WriteLineAsync(PlainText.Line(
-                    $"spm: warning: an attached domain also has {string.Join(", ", plan.Doubles)}. "
+                var names = plan.Doubles.Select(one => one.Guest is null ? $"disk '{one.Alias ?? one.Volume}'" : $"guest {one.Guest}");
+                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: an attached domain also has {string.Join(", ", names)}. "
                     + "Registered guests that are affected will not start until you remove the outdated disks and guests."));
             }
             var done = parsed.GetValue(yes) || !asJson && Output.Confirm();

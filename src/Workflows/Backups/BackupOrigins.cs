@@ -20,7 +20,7 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
     });
 
     /// <summary>A copy in another pool may have renamed a series, while the original still has this name.</summary>
-    /// <returns>The backups that were taken under this name, unless the disk has merely moved between the host's domains since.</returns>
+    /// <returns>The backups that were taken under this name, unless the disk has merely moved since.</returns>
     public async Task<List<StoredBackup>> NamedInOtherPoolAsync(BackupCatalog catalog, string? name)
     {
         var renamed = catalog.All.GroupBy(one => (one.Disk, one.Manifest.Domain))
@@ -28,8 +28,10 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
                 && inDomain.First().Manifest.Alias == name).ToList();
         var attached = renamed is [] ? [] : await readAttached();
         bool IsHere(StoredBackup one) => attached.Contains(one.Manifest.Domain ?? "");
+        bool HasMoved(StoredBackup last, StoredBackup newest) =>
+            IsHere(last) ? IsHere(newest) : newest.Manifest.Taken - last.Manifest.Taken >= DomainTurn;
 
-        renamed.RemoveAll(inDomain => IsHere(inDomain.First()) && IsHere(catalog.Of(inDomain.Key.Disk)[0]));
+        renamed.RemoveAll(inDomain => HasMoved(inDomain.First(), catalog.Of(inDomain.Key.Disk)[0]));
         return [.. renamed.SelectMany(backups => backups)];
     }
 

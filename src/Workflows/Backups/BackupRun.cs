@@ -126,7 +126,14 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         var (all, own) = (context.Domains.All, domains[0].Node.Url);
         var uncovered = CoversHost || all.All(domain => domain.Url != own) ? [] : all.Where(domain => domain.Url != own);
         var answers = await DomainQuery.AskAsync(uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On));
-        foreach (var (disk, rival) in selection.Doubles([.. domains, .. answers.Select(answer => answer.Value).OfType<DomainSurvey>()]))
+        List<DomainSurvey> surveyed = [.. domains, .. answers.Select(answer => answer.Value).OfType<DomainSurvey>()];
+        foreach (var disk in context.Doubles is { } marks ? selection.Doubtful(surveyed, surveyed.Count >= all.Count, marks) : [])
+        {
+            selection.Chosen.Remove(disk);
+            Fail($"'{disk.Name}' was not backed up", Refusal.Unavailable(
+                "it was in several domains, and a domain that may have the current one does not respond."));
+        }
+        foreach (var (disk, rival) in selection.Doubles(surveyed))
         {
             selection.Chosen.Remove(disk);
             Fail($"'{disk.Name}' in domain '{disk.Domain.Node.Name}' was not backed up", Refusal.Conflict(

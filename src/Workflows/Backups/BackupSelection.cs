@@ -1,4 +1,5 @@
 using System.IO.Enumeration;
+using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -78,6 +79,21 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
                from rival in tops[disk.Top.Disk ?? disk.Top.Image].Where(one => one.Url != disk.Url && UseOf(one) >= UseOf(disk)).Take(1)
                select (disk, rival),
         ];
+    }
+
+    /// <summary>The chosen disks that are not in use, and whose double may be in a silent domain. Outdated marks are removed.</summary>
+    /// <param name="isComplete">All domains of the host have responded.</param>
+    public List<BackupDisk> Doubtful(IReadOnlyList<DomainSurvey> domains, bool isComplete, DoubleMarks marks)
+    {
+        static Guid IdOf(BackupDisk disk) => Guid.TryParse(disk.Top.Disk ?? disk.Top.Image, out var id) ? id : Guid.Empty;
+
+        var marked = Chosen.FindAll(disk => marks.Has(IdOf(disk)));
+        if (!isComplete)
+        {
+            return marked.FindAll(disk => disk.Top.ActiveOn is []);
+        }
+        marked.Select(IdOf).Where(id => DisksOf(domains).Count(disk => IdOf(disk) == id) == 1).ToList().ForEach(marks.Remove);
+        return [];
     }
 
     /// <summary>H13: the disks of a guest form one group, across domains. So do two guests that share a disk.</summary>

@@ -1,3 +1,5 @@
+using OvirtSpm.Guests.Definitions;
+
 namespace OvirtSpm.Workflows.Context;
 
 /// <summary>What an operation needs from the command, node or test that runs it. An operation reads no other ambient state.</summary>
@@ -6,6 +8,9 @@ sealed record WorkflowContext(ConnectNode Connect)
 {
     /// <summary>The domains that the operation may consider besides the one that it was given.</summary>
     public DomainSet Domains { get; init; } = new([]);
+
+    /// <summary>Null if the host keeps no such marks.</summary>
+    public DoubleMarks? Doubles { get; init; }
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 

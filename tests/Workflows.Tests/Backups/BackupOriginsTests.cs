@@ -49,15 +49,17 @@ public sealed class BackupOriginsTests
     }
 
     [Theory]
-    [InlineData("main nas", "")]
-    [InlineData("main", "mon")]
-    public async Task A_disk_that_was_moved_and_renamed_gives_up_its_name_unless_the_domain_is_foreign(string attached, string expected)
+    [InlineData("main nas", 1, "")]
+    [InlineData("main", 9, "mon")]
+    [InlineData("nas", 1, "mon")]
+    [InlineData("nas", 9, "")]
+    public async Task A_moved_and_renamed_disk_gives_up_its_name_unless_two_pools_may_have_it(string attached, int days, string expected)
     {
         var app = Disk(1, "app");
         var catalog = new BackupCatalog(
         [
-            Stored(Manifest(app, "mon") with { Domain = "main" }),
-            Stored(Manifest(app with { Alias = "app-old" }, "tue") with { Domain = "nas", After = ["mon"] }),
+            Stored(Manifest(app, "mon", hoursAgo: 24 * days) with { Domain = "main" }),
+            Stored(Manifest(app with { Alias = "app-old" }, "tue", hoursAgo: 0) with { Domain = "nas", After = ["mon"] }),
         ]);
 
         var found = await Attached(attached.Split(' ')).NamedInOtherPoolAsync(catalog, "app");

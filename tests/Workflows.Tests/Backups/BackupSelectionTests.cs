@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Workflows.Backups;
 using static OvirtSpm.Workflows.Tests.Backups.Samples;
 
@@ -125,6 +126,22 @@ public sealed class BackupSelectionTests
 
         Assert.Equal(leftOut.Split(' '), selection.Doubles(both).Select(pair => pair.Disk.Domain.Node.Name));
         Assert.Single(BackupSelection.OfHost(both[..1], new([Stored(Manifest(db))]), [], Now).Doubles(both));
+    }
+
+    [Fact]
+    public void A_disk_that_had_a_double_is_left_out_while_a_domain_is_silent_until_it_is_seen_alone()
+    {
+        var folder = Directory.CreateTempSubdirectory("spm-doubles-");
+        var marks = new DoubleMarks(folder.FullName);
+        DomainSurvey[] main = [Survey("main", db) with { Guests = [Guest(1, "vm", db)] }];
+        var selection = BackupSelection.OfHost(main, new([]), [], Now);
+        marks.Add(Guid.Parse(db.Image));
+
+        Assert.Empty(selection.Doubtful([.. main, Survey("returned", db)], isComplete: true, marks));
+        Assert.Single(selection.Doubtful(main, isComplete: false, marks));
+        Assert.Empty(selection.Doubtful(main, isComplete: true, marks));
+        Assert.Empty(selection.Doubtful(main, isComplete: false, marks));
+        folder.Delete();
     }
 
     [Fact]
