@@ -25,7 +25,10 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             throw Refusal.Unsupported($"volume {upper.Name} has subclusters, and QEMU before 8.2 can crash when it pulls into such a "
                 + $"volume. {(parentCannotGrow ? "Repeat the command while the guest is off." : "Omit --pull.")}");
         }
-        RefuseDirtyLayers(disk, merge.Pull ? [depth] : [depth + 1, depth - 1]);
+        // A commit writes the header of the volume above, too. The top is writable already.
+        int[] changed = merge.Pull ? [depth] : [depth + 1, depth - 1];
+        var reopened = Array.FindAll(changed, at => at > 0);
+        RefuseDirtyLayers(disk, reopened);
         // Skip the estimate for a resumed commit, which waits for space instead, and for a commit into a template, which the SPM refuses.
         if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
             && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))
@@ -44,8 +47,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             throw Refusal.Conflict(
                 $"volume {reader} is active separately on this host and would be affected by the merge; deactivate it first.");
         }
-        // A commit writes the header of the volume above, too.
-        foreach (var written in new[] { target, merge.Pull || depth == 0 ? disk.Top : disk.Volumes[depth - 1] }.Where(volume => volume != disk.Top))
+        foreach (var written in reopened.Select(at => disk.Volumes[at]))
         {
             Host.Volumes.Reserve(written.Uuid, disk.Top.Uuid);
             await Host.Volumes.SetUseAsync(written.Uuid, LayerUse.Target);
@@ -67,10 +69,9 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     }
 
     /// <summary>QEMU repairs lazy refcounts when it opens an image for writing, but not when it reopens a backing image.</summary>
-    /// <param name="written">The depths of the layers that the merge writes to.</param>
-    static void RefuseDirtyLayers(LiveDisk disk, int[] written)
+    static void RefuseDirtyLayers(LiveDisk disk, int[] depths)
     {
-        if (written.Where(depth => depth > 0 && disk.Chain.Images.ElementAtOrDefault(depth) is { IsDirty: true }).ToList() is [var at, ..])
+        if (depths.Where(depth => disk.Chain.Images.ElementAtOrDefault(depth) is { IsDirty: true }).ToList() is [var at, ..])
         {
             throw Refusal.Conflict($"volume {disk.Volumes[at].Name} has lazy refcounts and was not closed cleanly, so QEMU would "
                 + "overwrite its data in a live merge. Repeat the command while the guest is off.");
