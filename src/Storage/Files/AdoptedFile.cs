@@ -52,8 +52,8 @@ sealed class AdoptedFile : IAsyncDisposable
     /// <exception cref="Refusal">The existing volume is not the result of this request.</exception>
     public static async Task RequireRepetitionAsync(FileTerm term, CreateVolumeRequest request, Guid volume)
     {
-        var slot = term.Volumes.Find(volume)!.Slot;
-        if (slot?.Format == FormatOf(request) && (request.Alias is null || request.Alias == DiskAlias.Of(slot.Description)))
+        var existing = term.Volumes.Find(volume)!;
+        if (existing.Slot?.Format == FormatOf(request) && (request.Alias is null || request.Alias == existing.Alias))
         {
             await ForgetAsync(term, request.Adopt!, volume);
             try
