@@ -39,6 +39,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public AttachmentService? Attachments { get; private set; }
 
+    /// <summary>Answers the queries to a second domain of this host. Null if there is none.</summary>
+    public Func<DefinitionStep, DefinitionStepReply>? OtherDomain { get; set; }
+
     public ScriptedLibvirt Libvirt => field ??= new(world, $"{directory}/root");
 
     public GuestFolder Folder => new($"{directory}/guests", $"{directory}/root") { Libvirt = Libvirt };
@@ -218,8 +221,12 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var disks = new ManagedDisks(Attachments);
         var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
         var saved = new SavedGuests(live, SavedFolder);
+        var others = new OtherDomains(() => OtherDomain is null ? [] : ["other"])
+        {
+            Query = (_, step, _) => Task.FromResult(OtherDomain!(step)),
+        };
         var libvirt = new LibvirtGuests(
-            Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, new OtherDomains(() => []), Folder));
+            Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder));
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(Attachments, libvirt, () => false));

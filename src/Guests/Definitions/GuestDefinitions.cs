@@ -32,7 +32,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(sources, others, new(folder.Location)));
         var kept = new KeptGuests(folder, host.Log);
         var gate = new DefinitionGate(sources, runDisks, kept, folder);
-        (runs, local) = (new(disks, store, sources, runDisks, kept, folder), new(sources, kept, folder));
+        (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, folder), new(sources, kept, folder));
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
         (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, folder));
@@ -193,8 +193,7 @@ sealed class GuestDefinitions : IGuestDefinitions
 
     async Task<DefinitionStepReply> ServeAsync(DefinitionStep step, RegisteredGuest guest, GuestNotes notes)
     {
-        if (step.Action is DefinitionAction.Begin or DefinitionAction.BeginRollback or DefinitionAction.Export
-            && guest.Record is { IsMoving: false })
+        if (step.Action is DefinitionAction.BeginRollback or DefinitionAction.Export && guest.Record is { IsMoving: false })
         {
             await doubles.RefuseAsync(guest);
         }
@@ -234,7 +233,7 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Export:
                 return await export.ExportAsync(guest);
             case DefinitionAction.Unregister when await doubles.HasOtherRecordAsync(guest):
-                return new(await registration.DropDoubleAsync(guest));
+                return new(await registration.DropDoubleAsync(guest, step.Force));
             case DefinitionAction.Unregister:
                 var removed = await registration.UnregisterAsync(guest, step.Force);
                 await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing

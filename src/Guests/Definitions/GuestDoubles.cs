@@ -11,25 +11,38 @@ sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks 
     /// <exception cref="Refusal">A start, rollback or backup could take the outdated disk or record.</exception>
     public async Task RefuseAsync(RegisteredGuest guest)
     {
-        var own = new DefinitionStepReply(Disks: await sources.OwnAsync(guest.Definition, withWriters: false));
         var replies = await Task.WhenAll(
             others.AskAllAsync(new(DefinitionAction.Sources, "", $"{guest.Definition.Root}"), QueryTimeout), FindRecordsAsync(guest));
+        var hasDisksElsewhere = replies[0].Exists(reply => reply?.Disks is [_, ..]);
+        var own = new DefinitionStepReply(Disks: hasDisksElsewhere ? await sources.OwnAsync(guest.Definition, withWriters: false) : []);
         Refuse(guest.Definition, [own, .. replies.SelectMany(all => all)], marks);
     }
 
-    public async Task<bool> HasOtherRecordAsync(RegisteredGuest guest) =>
-        (await FindRecordsAsync(guest)).Exists(reply => reply is null ? marks.Has(guest.Uuid) : IsRecord(reply));
+    /// <exception cref="Refusal">The other record may be in a domain that does not respond.</exception>
+    public async Task<bool> HasOtherRecordAsync(RegisteredGuest guest)
+    {
+        var replies = await FindRecordsAsync(guest);
+        if (replies.Exists(IsRecord))
+        {
+            return true;
+        }
+        return replies.Contains(null) && marks.Has(guest.Uuid) ? throw Undecided(guest.Name) : false;
+    }
 
     /// <param name="replies">Null stands for a domain that has not responded.</param>
     public static void Refuse(DomainXml portable, List<DefinitionStepReply?> replies, DoubleMarks marks)
     {
         var found = replies.SelectMany(reply => reply?.Disks ?? []).ToLookup(disk => disk.Target);
-        if (PortableXml.WritableDisks(portable).FirstOrDefault(disk => found[disk.Target].Count() > 1) is { } twice)
+        var disks = PortableXml.WritableDisks(portable).Where(disk => found[disk.Target].Count() > 1).ToList();
+        var hasOtherRecord = replies.Exists(IsRecord);
+        // A host that has never detached the lost domain learns of the doubles only here.
+        disks.Select(PortableXml.IdOf).Append(hasOtherRecord ? portable.Uuid : null).OfType<Guid>().ToList().ForEach(marks.Add);
+        if (disks is [var twice, ..])
         {
             throw Refusal.Conflict($"{twice.Target} of guest '{portable.Name}' is in several domains, {Cause}. Delete the outdated disk "
                 + $"with 'spm disk delete {Shell.Word(PortableXml.AliasOf(twice) ?? $"{PortableXml.IdOf(twice)}")} --domain DOMAIN'.");
         }
-        if (replies.Exists(IsRecord))
+        if (hasOtherRecord)
         {
             throw Refusal.Conflict($"guest '{portable.Name}' is registered in several domains, {Cause}. Remove the outdated record with "
                 + $"'spm guest unregister {Shell.Word(portable.Name)} --domain DOMAIN'.");
@@ -37,13 +50,15 @@ sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks 
         var marked = RunDisks.Of(portable).Append(portable.Uuid).Where(marks.Has).ToList();
         if (marked is not [] && replies.Contains(null))
         {
-            throw Refusal.Unavailable($"guest '{portable.Name}' or one of its disks was in several domains, and a domain that may have "
-                + "the current one does not respond. Try again when it does, or detach it if it is lost.");
+            throw Undecided(portable.Name);
         }
         marked.ForEach(marks.Remove);
     }
 
-    static bool IsRecord(DefinitionStepReply? reply) => reply?.Guest is { State: not (DefinitionReply.Moving or DefinitionReply.Damaged) };
+    static Refusal Undecided(string guest) => Refusal.Unavailable($"guest '{guest}' or one of its disks was in several domains, and a "
+        + "domain that may have the current one does not respond. Try again when it does, or detach it if it is lost.");
+
+    static bool IsRecord(DefinitionStepReply? reply) => reply?.Guest is { } guest && new GuestLocation(guest, null, null).IsValid;
 
     Task<List<DefinitionStepReply?>> FindRecordsAsync(RegisteredGuest guest) =>
         others.AskAllAsync(new(DefinitionAction.Find, $"{guest.Uuid}"), QueryTimeout);

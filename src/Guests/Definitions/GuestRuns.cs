@@ -7,7 +7,8 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>H6: carries firmware state between the pool and the host that writes the guest's disks.</summary>
 /// <remarks>The hook waits for these methods while libvirt locks the domain, so none of them calls libvirt.</remarks>
 sealed class GuestRuns(
-    AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, KeptGuests kept, GuestFolder folder)
+    AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, GuestDoubles doubles, KeptGuests kept,
+    GuestFolder folder)
 {
     static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
@@ -25,6 +26,10 @@ sealed class GuestRuns(
 
     public bool IsOpen(Guid guest) => Read(guest) is { Phase: not RunPhase.Ended };
 
+    /// <summary>Whether the guest runs on this host, and saves its firmware state to this record.</summary>
+    public bool RunsFrom(RegisteredGuest guest) =>
+        folder.HasProcess(guest.Name) && Read(guest.Uuid) is { Phase: not RunPhase.Ended } run && run.Id == guest.Record?.Run;
+
     public bool IsDue(Guid guest) => !reads.TryGetValue(guest, out var at) || host.Clock.GetElapsedTime(at) >= CheckInterval;
 
     /// <summary>What this host's last start of the guest has reported.</summary>
@@ -37,6 +42,7 @@ sealed class GuestRuns(
         // If this start is refused, its release must not save anything.
         Close(guest.Uuid);
         var (judged, files, notes) = (guest.Valid, FirmwareFiles.Of(starting, folder.Root), new GuestNotes());
+        await doubles.RefuseAsync(guest);
         var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
         await RequireStartableAsync(guest, starting, attached);
         folder.RefuseSharedNvram(starting);

@@ -6,6 +6,9 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls)
 {
     static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>Sends one query to the node at an address.</summary>
+    public Func<string, DefinitionStep, TimeSpan?, Task<DefinitionStepReply>> Query { get; init; } = AskAsync;
+
     public static async Task<DefinitionStepReply> AskAsync(string url, DefinitionStep step, TimeSpan? timeout = null)
     {
         await using var node = new NodeClient(url, timeout);
@@ -39,12 +42,11 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls)
     public async Task<List<DefinitionStepReply?>> AskAllAsync(DefinitionStep step, TimeSpan timeout) =>
         [.. (await Task.WhenAll(urls().Select(url => TryAsync(url, step, timeout)))).Select(answer => answer.Reply)];
 
-    static async Task<(string Url, DefinitionStepReply? Reply, Refusal? Failure)> TryAsync(
-        string url, DefinitionStep step, TimeSpan timeout)
+    async Task<(string Url, DefinitionStepReply? Reply, Refusal? Failure)> TryAsync(string url, DefinitionStep step, TimeSpan timeout)
     {
         try
         {
-            return (url, await AskAsync(url, step, timeout), null);
+            return (url, await Query(url, step, timeout), null);
         }
         catch (Refusal failed)
         {

@@ -64,17 +64,7 @@ sealed class Registration(
         var notes = new GuestNotes();
         if (guest.Record is { } record)
         {
-            if (record.IsRollingBack)
-            {
-                var mixture = $"the restore in place of guest '{guest.Name}' is not complete, so some of its disks may have the backup's "
-                    + "content and others not";
-                if (!force)
-                {
-                    throw Refusal.Conflict($"{mixture}. Run 'spm guest restore DIRECTORY {guest.Word} --in-place' with any of its "
-                        + $"backups. If none is left, 'spm guest unregister {guest.Word} --force' keeps the disks as they are.");
-                }
-                notes.Warnings.Add($"{mixture}. 'spm disk list' shows the previous content of a replaced disk as NAME@replaced-ID");
-            }
+            CheckRollback(guest, force, notes);
             guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false } };
             await runDisks.RefuseOtherWriterAsync(record);
             // H12: this may be the only definition.
@@ -97,11 +87,19 @@ sealed class Registration(
     }
 
     /// <summary>Removes one of two records. libvirt's definition, the firmware files and the run belong to the one that stays.</summary>
-    public async Task<DefinitionReply> DropDoubleAsync(RegisteredGuest guest)
+    /// <param name="force">Gives up an incomplete rollback.</param>
+    public async Task<DefinitionReply> DropDoubleAsync(RegisteredGuest guest, bool force)
     {
         var notes = new GuestNotes();
         if (guest.Record is { } record)
         {
+            CheckRollback(guest, force, notes);
+            // H10: the record that stays does not know this run, and would allow a second one.
+            if (!record.IsMoving)
+            {
+                await runDisks.RefuseOtherWriterAsync(record);
+                RefuseRunning(guest);
+            }
             notes.Kept.Add(kept.Keep(record));
         }
         await store.DeleteAsync(guest);
@@ -136,6 +134,31 @@ sealed class Registration(
             guest = await runs.ChangeDisksAsync(guest, held => held.Union([id]));
         }
         return guest;
+    }
+
+    void RefuseRunning(RegisteredGuest guest)
+    {
+        if (runs.RunsFrom(guest))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is registered in several domains, and runs from the record in this one. "
+                + "Select the other domain with --domain, or stop the guest first.");
+        }
+    }
+
+    static void CheckRollback(RegisteredGuest guest, bool force, GuestNotes notes)
+    {
+        if (guest.Record is not { IsRollingBack: true })
+        {
+            return;
+        }
+        var mixture = $"the restore in place of guest '{guest.Name}' is not complete, so some of its disks may have the backup's "
+            + "content and others not";
+        if (!force)
+        {
+            throw Refusal.Conflict($"{mixture}. Run 'spm guest restore DIRECTORY {guest.Word} --in-place' with any of its "
+                + $"backups. If none is left, 'spm guest unregister {guest.Word} --force' keeps the disks as they are.");
+        }
+        notes.Warnings.Add($"{mixture}. 'spm disk list' shows the previous content of a replaced disk as NAME@replaced-ID");
     }
 
     /// <summary>A path that a merge or move has made invalid cannot be told from a mistyped one.</summary>

@@ -95,7 +95,7 @@ static class NodeComposition
         var disks = new ManagedDisks(attachments);
         var (poolDisks, state) = (new DomainDisks(common.Links, node.ControlArea.Uuid, sockets), Path.GetFullPath(options.State));
         var folder = SocketPlace.IsPackaged(options.State)
-            ? new GuestFolder($"{NodeOptions.DefaultState}/guests", "", MayUseLibvirt: true)
+            ? new GuestFolder(NodeOptions.GuestFiles, "", MayUseLibvirt: true)
             : new GuestFolder($"{state}/guests", $"{state}/firmware", MayUseLibvirt: Environment.IsPrivilegedProcess);
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var libvirt = new LibvirtGuests(

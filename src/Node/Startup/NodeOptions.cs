@@ -64,6 +64,9 @@ sealed class NodeOptions
 
     public const string DefaultState = "/var/lib/spm";
 
+    /// <summary>The files about registered guests, which all nodes of a packaged host share.</summary>
+    public const string GuestFiles = DefaultState + "/guests";
+
     public string State { get; set; } = DefaultState;
 
     /// <summary>Where the sockets of active volumes are; <c>/run/spm</c>, or <c>run</c> in another state directory unless its path is too long.</summary>

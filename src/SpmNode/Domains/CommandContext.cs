@@ -29,7 +29,7 @@ static class CommandContext
         }),
     };
 
-    public static DoubleMarks Doubles { get; } = new($"{NodeOptions.DefaultState}/guests");
+    public static DoubleMarks Doubles { get; } = new(NodeOptions.GuestFiles);
 
     /// <summary>Runs an operation under one progress bar.</summary>
     public static Task<T> RunAsync<T>(string label, bool asJson, CancellationToken stop, Func<WorkflowContext, Task<T>> act) =>

@@ -17,7 +17,7 @@ static class DefinitionHook
         {
             if (operation == "prepare")
             {
-                new GuestFolder($"{NodeOptions.DefaultState}/guests", "").RefuseRegistered(domain);
+                new GuestFolder(NodeOptions.GuestFiles, "").RefuseRegistered(domain);
             }
             return;
         }

@@ -1,0 +1,68 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Tests.Model;
+using static OvirtSpm.Guests.Tests.Model.GuestSite;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>A second domain has returned with another record of the guest, on hosts that have never detached it.</summary>
+public sealed class ReturnedDomainTests : IDisposable
+{
+    readonly GuestSite site = new();
+
+    public ReturnedDomainTests()
+    {
+        A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("first", Disks[0]))));
+        Array.ForEach(FilesOf(A), file => ScriptedLibvirt.Write(file, "old"));
+        site.Step(A, DefinitionAction.Register);
+    }
+
+    GuestHost A => site.World.Source;
+
+    GuestHost B => site.World.Spm;
+
+    public void Dispose() => site.Dispose();
+
+    [Fact]
+    public void A_double_that_a_start_has_seen_still_counts_when_its_domain_is_silent()
+    {
+        A.OtherDomain = Returned;
+        Assert.Contains("registered in several domains", Assert.Throws<Refusal>(() => site.Start(A)).Message);
+
+        A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => site.Start(A)).Message);
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => site.Unregister(A)).Message);
+
+        A.OtherDomain = null;
+        Assert.Equal(DefinitionReply.Running, site.Start(A).State);
+    }
+
+    [Fact]
+    public void A_refused_start_does_not_save_the_files_of_an_interrupted_run()
+    {
+        site.Start(A);
+        site.Fence(A);
+        var stored = site.Stored()!.Sequence;
+        ScriptedLibvirt.Write(FilesOf(A)[0], "changed");
+        A.OtherDomain = Returned;
+
+        Assert.Throws<Refusal>(() => site.Boot(A, DefinedOn(A)!));
+
+        Assert.Equal(stored, site.Stored()!.Sequence);
+    }
+
+    [Fact]
+    public void The_record_that_the_guest_runs_from_is_removed_only_after_it_has_stopped()
+    {
+        site.Start(A);
+        (A.OtherDomain, B.OtherDomain) = (Returned, Returned);
+
+        Assert.Contains("Run the command there", Assert.Throws<Refusal>(() => site.Unregister(B)).Message);
+        Assert.Contains("runs from the record", Assert.Throws<Refusal>(() => site.Unregister(A)).Message);
+
+        site.Stop(A);
+        Assert.Contains("stays registered", Assert.Single(site.Unregister(A).Warnings!));
+    }
+
+    static DefinitionStepReply Returned(DefinitionStep step) =>
+        new(step.Action == DefinitionAction.Find ? new("vm", Guid.Parse(Uuid), "", DefinitionReply.Stopped, null, null, []) : null);
+}
