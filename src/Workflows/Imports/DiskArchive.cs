@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.IO.Compression;
+using System.Text;
 using System.Text.RegularExpressions;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.Qemu;
+using Member = OvirtSpm.Workflows.Imports.ArchiveListing.Member;
 
 namespace OvirtSpm.Workflows.Imports;
 
@@ -11,7 +13,7 @@ namespace OvirtSpm.Workflows.Imports;
 /// <param name="wanted">The number or name of a file in the archive; null to find the disk automatically.</param>
 sealed partial class DiskArchive(string path, string name, string? wanted, IProgress<double> progress, CancellationToken stop)
 {
-    const int MaxEntries = 10_000, MaxShown = 20, TarMagicOffset = 257, UnixTypeMask = 0xF000, UnixLink = 0xA000;
+    const int LongestLinkBytes = 4096, TarMagicOffset = 257, UnixTypeMask = 0xF000, UnixLink = 0xA000;
 
     static ReadOnlySpan<byte> ZipMagic => [0x50, 0x4b, 3, 4];
 
@@ -42,9 +44,8 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
     async Task UnzipAsync(Stream archive, SparseFile disk)
     {
         await using var zip = new ZipArchive(archive);
-        var files = zip.Entries.Where(one => (one.ExternalAttributes >> 16 & UnixTypeMask) != UnixLink);
-        var chosen = Choose(files.Select(one => (one.FullName, one.Length)));
-        var entry = files.First(one => one.FullName == chosen);
+        var chosen = new ArchiveListing(name, wanted).Choose(zip.Entries.Select(MemberOf));
+        var entry = zip.Entries.First(one => one.FullName == chosen && !IsLink(one));
         await using var content = !entry.IsEncrypted ? await entry.OpenAsync(stop)
             : throw Refusal.Unsupported($"{name} is encrypted. Extract it with 'unzip', and import the extracted file.");
         var (piece, total, crc) = (new byte[SparseFile.PieceBytes], 0L, uint.MaxValue);
@@ -75,49 +76,41 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         {
             await RunAsync(list, 0, "--list", "--verbose", "--numeric-owner", "--quoting-style=escape");
         }
-        var files = File.ReadLines(listing).Select(line => ListedFile().Match(line)).Where(line => line.Success)
-            .Select(line => (line.Groups["name"].Value, long.Parse(line.Groups["size"].Value, CultureInfo.InvariantCulture)));
-        var member = Choose(files);
-        bool IsMember(Group path) => OvaArchive.KeyOf(path.Value) == OvaArchive.KeyOf(member);
-
-        // tar stores a file that is named twice as a link to itself.
-        var links = File.ReadLines(listing).Select(line => ListedLink().Match(line).Groups);
-        if (links.Any(link => IsMember(link["name"]) && !IsMember(link["target"])))
-        {
-            throw SeveralVersions(member);
-        }
+        var member = new ArchiveListing(name, wanted).Choose(File.ReadLines(listing).Select(MemberOf).OfType<Member>());
         await RunAsync(disk, 1, "--extract", "--to-stdout", "--no-wildcards", "--no-recursion", "--", member);
     }
 
-    string Choose(IEnumerable<(string Name, long Bytes)> entries)
+    static bool IsLink(ZipArchiveEntry entry) => (entry.ExternalAttributes >> 16 & UnixTypeMask) == UnixLink;
+
+    static Member MemberOf(ZipArchiveEntry entry)
     {
-        var files = entries.Where(file => Path.GetFileName(file.Name) is not ("" or ['.', '_', ..])).Take(MaxEntries).ToList();
-        if (wanted is null && files.Exists(file => file.Name.EndsWith(".ovf", StringComparison.OrdinalIgnoreCase)))
+        if (!IsLink(entry))
         {
-            throw Refusal.Invalid($"{name} contains an OVF descriptor. Import an OVA, or the extracted .ovf file, with --format ova.");
+            return new(entry.FullName, entry.Length);
         }
-        var matching = files.Where((file, at) => wanted is null ? !Companion().IsMatch(file.Name)
-            : wanted == file.Name || wanted == Path.GetFileName(file.Name) || wanted == $"{at + 1}").ToList();
-        if (matching is not [var (only, _)] || files.Count == MaxEntries)
-        {
-            var shown = files.Take(MaxShown).Select((file, at) => $"{at + 1} ({file.Name}, {SizeText.Format(file.Bytes)})");
-            throw Refusal.Invalid(files.Count is 0 or MaxEntries ? $"{name} is not the archive of a disk: it has no files, or thousands."
-                : $"{name} has these files: {string.Join(", ", shown)}{(files.Count > MaxShown ? ", …" : "")}. Select one with --disk.");
-        }
-        return files.Count(file => file.Name == only) == 1 ? only : throw SeveralVersions(only);
+        using var content = entry.Open();
+        var target = new byte[LongestLinkBytes];
+        var length = content.ReadAtLeast(target, target.Length, throwOnEndOfStream: false);
+        return Member.SymbolicLink(entry.FullName, Encoding.UTF8.GetString(target, 0, length));
     }
 
-    Refusal SeveralVersions(string member) =>
-        Refusal.Invalid($"{name} has several versions of '{member}'. Extract the right one, and import it.");
+    static Member? MemberOf(string line)
+    {
+        if (ListedFile().Match(line) is { Success: true, Groups: var file })
+        {
+            return new(file["name"].Value, long.Parse(file["size"].Value, CultureInfo.InvariantCulture));
+        }
+        if (ListedLink().Match(line) is not { Success: true, Groups: var link })
+        {
+            return null;
+        }
+        var (path, target) = (link["name"].Value, link["target"].Value);
+        return line[0] == 'h' ? Member.HardLink(path, target) : Member.SymbolicLink(path, target);
+    }
 
     [GeneratedRegex(@"^[-C]\S+ +\S+ +(?<size>\d{1,18}) \S+ \S+ (?<name>.+)$")]
     private static partial Regex ListedFile();
 
     [GeneratedRegex(@"^[hl]\S+ +\S+ +\d+ \S+ \S+ (?<name>.+?) (link to|->) (?<target>.+)$")]
     private static partial Regex ListedLink();
-
-    /// <summary>Matches files that are commonly published beside a disk image, such as licenses and checksums.</summary>
-    [GeneratedRegex(@"((^|/)(readme|licen[cs]e|copying|notice|changelog|vagrantfile|\w*sums?)"
-        + @"|\.(txt|md|pdf|html?|json|xml|ya?ml|vmx|asc|sig|(sha|md5)\w*|ds_store))$", RegexOptions.IgnoreCase)]
-    private static partial Regex Companion();
 }

@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Qemu;
+using static OvirtSpm.Workflows.Imports.ArchiveListing;
 
 namespace OvirtSpm.Workflows.Imports;
 
@@ -10,7 +11,8 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
 {
     const int MaxEntries = 10_000;
 
-    readonly Dictionary<string, Stream> members = [];
+    /// <summary>Null stands for a link or an empty file, so that neither an earlier version nor a namesake takes its place.</summary>
+    readonly Dictionary<string, Stream?> members = [];
     readonly List<Stream> opened = [];
 
     /// <summary>The descriptor's folder in the archive, with a slash at each end.</summary>
@@ -44,7 +46,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 Warn($"'{disk.File}' in {name} is a snapshot, so the disk lacks the changes that were made after it");
             }
             hasNamesake = disks.Exists(other => other.File == disk.File && other.Href != disk.Href);
-            var manifest = IsUnpacked ? Find(Path.ChangeExtension(Path.GetFileName(path), ".mf")) : OfType(".mf").FirstOrDefault().Value;
+            var manifest = IsUnpacked ? ManifestBeside() : OfType(".mf").FirstOrDefault().Value;
             using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
             await CopyAsync(disk, manifest, extracted);
             return disk.Format;
@@ -80,10 +82,9 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 {
                     members[KeyOf(entry.Name)] = data;
                 }
-                else if (KeyOf(entry.LinkName) != KeyOf(entry.Name))
+                else if (entry.EntryType != TarEntryType.Directory && KeyOf(entry.LinkName) != KeyOf(entry.Name))
                 {
-                    // A link or an empty file replaces an earlier version of the member.
-                    members.Remove(KeyOf(entry.Name));
+                    members[KeyOf(entry.Name)] = null;
                 }
             }
         }
@@ -120,9 +121,9 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         {
             throw new InvalidDataException($"its disk '{disk.File}' has {length} of {disk.FileBytes} bytes");
         }
-        if (disk is { Format: DiskFormat.Raw, IsCompressed: false } && length < disk.CapacityBytes)
+        if (disk is { Format: DiskFormat.Raw, IsCompressed: false } && length < disk.LeastCapacityBytes)
         {
-            Warn($"'{disk.File}' in {name} has {length} bytes, but the descriptor states {disk.CapacityBytes}. It may be truncated");
+            Warn($"'{disk.File}' in {name} has {length} bytes, which is less than the descriptor states. It may be truncated");
         }
         var unpacking = new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop);
         await (disk.IsCompressed ? unpacking.DecompressAsync(target) : unpacking.WriteAsync(target, mayBeCompressed: false));
@@ -150,8 +151,11 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             : isShort ? throw new InvalidDataException($"a chunk of its disk '{disk.File}' is missing") : chunks;
     }
 
-    List<KeyValuePair<string, Stream>> OfType(string extension) =>
-        [.. members.Where(one => one.Key.EndsWith(extension, StringComparison.OrdinalIgnoreCase))];
+    List<(string Key, Stream Value)> OfType(string extension) =>
+    [
+        .. members.Where(one => one.Value is not null && one.Key.EndsWith(extension, StringComparison.OrdinalIgnoreCase))
+            .Select(one => (one.Key, one.Value!)),
+    ];
 
     Stream Descriptor()
     {
@@ -167,23 +171,37 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         return content;
     }
 
+    Stream? ManifestBeside()
+    {
+        var (folder, expected) = (Path.GetDirectoryName(Path.GetFullPath(path))!, Path.ChangeExtension(Path.GetFileName(path), ".mf"));
+        var manifests = Directory.GetFiles(folder, "*.mf", new EnumerationOptions { MatchCasing = MatchCasing.CaseInsensitive })
+            .Select(file => Path.GetFileName(file)).ToList();
+        var found = Find(expected) ?? Find(manifests.Find(file => file.Equals(expected, StringComparison.OrdinalIgnoreCase)) ?? expected);
+        if (found is null && manifests is [var other, ..])
+        {
+            Warn($"the disk is not verified, because {name} has no manifest. If '{other}' is its manifest, rename that to '{expected}'.");
+        }
+        return found;
+    }
+
     Stream? Find(string href)
     {
         string[] paths = [href, Uri.UnescapeDataString(href)];
         return paths.Concat(hasNamesake ? [] : paths.Select(one => Path.GetFileName(one)))
-            .Select(one => IsUnpacked ? OpenBeside(one) : Member(one)).FirstOrDefault(found => found is not null);
+            .Select(one => IsUnpacked ? OpenBeside(one) : FindMember(one)).FirstOrDefault(found => found is not null);
     }
 
     /// <summary>Looks next to the descriptor. Elsewhere, as in oVirt's images/, it accepts only an unambiguous member.</summary>
-    Stream? Member(string href)
+    Stream? FindMember(string href)
     {
+        if (members.TryGetValue(KeyOf(memberFolder + href), out var beside))
+        {
+            return beside ?? throw new InvalidDataException($"the content of '{href}' is missing: it is a link, or empty");
+        }
         var isAmbiguous = hasNamesake && !href.Contains('/', StringComparison.Ordinal);
         var elsewhere = members.Where(member => !isAmbiguous && member.Key.EndsWith($"/{href}", StringComparison.Ordinal)).ToList();
-        return members.GetValueOrDefault(KeyOf(memberFolder + href)) ?? (elsewhere is [var only] ? only.Value : null);
+        return elsewhere is [var only] ? only.Value : null;
     }
-
-    /// <summary>The same text for all spellings of a member's path.</summary>
-    public static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
 
     /// <summary>A descriptor must not be able to import an arbitrary file of this host, so neither links nor '..' are followed.</summary>
     Stream? OpenBeside(string href)

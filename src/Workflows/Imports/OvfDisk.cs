@@ -14,8 +14,8 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
     /// <summary>Another disk of the descriptor holds the changes since this one, which is thus a snapshot.</summary>
     public bool IsParent { get; init; }
 
-    /// <summary>The virtual size, if the descriptor states it in bytes. Producers round sizes in other units.</summary>
-    public long? CapacityBytes { get; init; }
+    /// <summary>The smallest virtual size that the descriptor allows. Producers round the capacity up to their unit.</summary>
+    public double? LeastCapacityBytes { get; init; }
 
     public static List<OvfDisk> AllOf(Stream descriptor)
     {
@@ -35,10 +35,20 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
                    Value(disk, "parentRef") is not null && Value(disk, "volume-format") is null)
                {
                    IsParent = parents.Contains(reference) || parents.Contains(Value(disk, "diskId") ?? ""),
-                   CapacityBytes = Value(disk, "capacityAllocationUnits") is null or "byte"
-                       && long.TryParse(Value(disk, "capacity"), out var capacity) ? capacity : null,
+                   LeastCapacityBytes = LeastCapacityOf(disk),
                },
         ];
+    }
+
+    static double? LeastCapacityOf(XElement disk)
+    {
+        var unit = (Value(disk, "capacityAllocationUnits") ?? "byte").Split(['*', '^'], StringSplitOptions.TrimEntries) switch
+        {
+            ["byte"] => 1,
+            ["byte", "2", var text] when byte.TryParse(text, out var exponent) => Math.Pow(2, exponent),
+            _ => (double?)null,
+        };
+        return long.TryParse(Value(disk, "capacity"), out var capacity) ? (capacity - 1.0) * unit + 1 : null;
     }
 
     static string? Value(XElement element, string name) =>

@@ -21,6 +21,7 @@ public sealed class OvaArchiveTests : IDisposable
     [InlineData("href='d.img'|href='data/d.img'", "vm.ovf data/d.img", "is missing")]
     [InlineData("href='d.img'", "vm.ovf a/d.img b/d.img", "is missing")]
     [InlineData("href='d.img'", "vm.ovf d.img ./d.img", "is missing")]
+    [InlineData("href='d.img'", "vm.ovf ./d.img old/d.img", "is missing")]
     [InlineData("href='d.img'", "old/vm.ovf old/d.img new/vm.ovf new/d.img", "several descriptors")]
     public async Task A_package_that_contradicts_its_descriptor_is_refused(string files, string members, string words)
     {
@@ -49,7 +50,8 @@ public sealed class OvaArchiveTests : IDisposable
     [Theory]
     [InlineData("capacity='5'", 0)]
     [InlineData("capacity='6'", 1)]
-    [InlineData("capacity='6' capacityAllocationUnits='byte * 2^30'", 0)]
+    [InlineData("capacity='1' capacityAllocationUnits='byte * 2^30'", 0)]
+    [InlineData("capacity='2' capacityAllocationUnits='byte * 2^30'", 1)]
     public async Task A_raw_disk_that_is_shorter_than_its_stated_capacity_causes_a_warning(string capacity, int expected)
     {
         List<string> warnings = [];
@@ -57,6 +59,22 @@ public sealed class OvaArchiveTests : IDisposable
         await ExtractFirstDiskAsync("href='d.img'", "vm.ovf d.img", capacity, warnings.Add);
 
         Assert.Equal(expected, warnings.Count);
+    }
+
+    [Theory]
+    [InlineData("VM.MF", "has the checksum")]
+    [InlineData("original.mf", "rename that to 'vm.mf'")]
+    public async Task A_manifest_beside_the_descriptor_is_not_skipped_silently(string manifest, string words)
+    {
+        var (descriptor, said) = ($"{root}/vm.ovf", "");
+        await File.WriteAllTextAsync(descriptor, "<Envelope><File id='0' href='d.img'/><Disk fileRef='0'/></Envelope>");
+        await File.WriteAllTextAsync($"{root}/d.img", "data");
+        await File.WriteAllTextAsync($"{root}/{manifest}", $"SHA1(d.img)= {new string('a', 40)}\n");
+        var package = new OvaArchive(descriptor, descriptor, null, new Progress<double>(), default) { Warn = text => said = text };
+
+        var refusal = await Record.ExceptionAsync(() => package.ExtractAsync($"{root}/disk", 1 << 20));
+
+        Assert.Contains(words, refusal?.Message ?? said);
     }
 
     /// <summary>Each disk's content is the name of its member, except that './d.img' is empty.</summary>
