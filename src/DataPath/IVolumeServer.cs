@@ -35,8 +35,14 @@ interface IServedVolume : IAsyncDisposable
     {
     }
 
+    /// <summary>Forgets a process that has closed the volume without having reconnected since the node's restart.</summary>
+    void ForgetAbsent(int process)
+    {
+    }
+
     /// <summary>Forgets the users of a disk that was closed, which had this volume only as its backing volume.</summary>
-    void ForgetUsersOf(IServedVolume top)
+    /// <param name="isClosing">If this volume stays active, so do its connected users: another of their disks may need it.</param>
+    void ForgetUsersOf(IServedVolume top, bool isClosing)
     {
     }
 

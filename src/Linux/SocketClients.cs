@@ -124,33 +124,36 @@ sealed class SocketClients : INbdClients, IDisposable
     /// <inheritdoc cref="DataPath.IServedVolume.DenyWriting"/>
     public void DenyWriting(bool writersOnly) => Deny(client => writersOnly ? client.Right == Right.Writer : client.MayWrite);
 
-    /// <summary>Denies writing to the clients that have not used that other socket.</summary>
+    /// <summary>Denies writing to the clients that have not used that other socket, and records its writer as a client.</summary>
     public void ReserveForVisitorsOf(SocketClients top)
     {
-        var known = top.Visitors();
-        Deny(client => client is { MayWrite: true, Identity: { } process } && !known.Contains(process));
-    }
-
-    /// <summary>Forgets the clients that have used that other socket, unless they are denied here.</summary>
-    public void ForgetVisitorsOf(SocketClients top)
-    {
-        var known = top.Visitors();
+        var (known, writers) = (top.Visitors(_ => true), top.Visitors(client => client?.Right == Right.Writer));
         lock (guard)
         {
-            Remove((_, client) => client is { Right: not Right.Denied, Identity: { } process } && known.Contains(process));
-            Save();
+            // QEMU does not reconnect in order to reopen a volume for writing.
+            foreach (var writer in writers)
+            {
+                clients.TryAdd(writer.Pid, new(writer) { IsAbsent = true });
+                visitors.Add(writer);
+            }
+            Deny(client => client is { MayWrite: true, Identity: { } process } && !known.Contains(process));
         }
     }
+
+    /// <summary>Forgets the clients that have left that other socket. One that has lost it is still recorded there, and stays.</summary>
+    /// <inheritdoc cref="DataPath.IServedVolume.ForgetUsersOf"/>
+    public void ForgetVisitorsOf(SocketClients top, bool isClosing)
+    {
+        var gone = top.Visitors(client => client is null);
+        Forget((_, client) => (isClosing || client.IsAbsent)
+            && client is { Right: not Right.Denied, Identity: { } process } && gone.Contains(process));
+    }
+
+    /// <inheritdoc cref="DataPath.IServedVolume.ForgetAbsent"/>
+    public void ForgetAbsent(int process) => Forget((pid, client) => pid == process && client is { IsAbsent: true, MayWrite: true });
 
     /// <summary>Forgets all clients but the denied ones, which could otherwise return as writers.</summary>
-    public void Forget()
-    {
-        lock (guard)
-        {
-            Remove((_, client) => client.Right != Right.Denied || client.HasExited);
-            Save();
-        }
-    }
+    public void Forget() => Forget((_, client) => client.Right != Right.Denied || client.HasExited);
 
     /// <returns>Display names of the connected clients and of the absent ones.</returns>
     public IReadOnlyList<string> Describe(IReadOnlyList<int> connected)
@@ -207,11 +210,21 @@ sealed class SocketClients : INbdClients, IDisposable
         }
     }
 
-    HashSet<ProcessIdentity> Visitors()
+    void Forget(Func<int, Client, bool> isGone)
     {
         lock (guard)
         {
-            return [.. visitors];
+            Remove(isGone);
+            Save();
+        }
+    }
+
+    /// <param name="matches">Receives a visitor's record, or null if it has none any more.</param>
+    HashSet<ProcessIdentity> Visitors(Func<Client?, bool> matches)
+    {
+        lock (guard)
+        {
+            return [.. visitors.Where(process => matches(clients.GetValueOrDefault(process.Pid)))];
         }
     }
 

@@ -64,11 +64,13 @@ sealed class UnixVolumeServer : IVolumeServer
 
         public void ForgetUsers() => clients?.Forget();
 
-        public void ForgetUsersOf(IServedVolume top)
+        public void ForgetAbsent(int process) => clients?.ForgetAbsent(process);
+
+        public void ForgetUsersOf(IServedVolume top, bool isClosing)
         {
             if (top is Served { Clients: { } above })
             {
-                clients?.ForgetVisitorsOf(above);
+                clients?.ForgetVisitorsOf(above, isClosing);
             }
         }
 

@@ -68,7 +68,7 @@ public sealed class SocketRightsTests : IDisposable
         top.Changed([], acceptsWrites: true);
         parent.Changed([Guest, Stale], acceptsWrites: false);
 
-        parent.ForgetVisitorsOf(top);
+        parent.ForgetVisitorsOf(top, isClosing: true);
         parent.DenyWriting(writersOnly: false);
         parent.Forget();
 
@@ -118,6 +118,64 @@ public sealed class SocketRightsTests : IDisposable
         parent.ReserveForVisitorsOf(top);
 
         Assert.Equal((false, true), (parent.ClaimWriting(Stale), parent.ClaimWriting(Guest)));
+    }
+
+    [Fact]
+    public void A_guest_that_has_closed_one_child_of_a_snapshot_can_still_merge_the_other_into_it()
+    {
+        using var branch = Open("branch");
+        using var parent = Open();
+        branch.Changed([Guest], acceptsWrites: true);
+        branch.Changed([], acceptsWrites: true);
+        parent.Changed([Guest], acceptsWrites: false);
+
+        parent.ForgetVisitorsOf(branch, isClosing: false);
+
+        Assert.True(parent.ClaimWriting(Guest));
+    }
+
+    [Fact]
+    public void A_guest_that_loses_its_disk_during_a_merge_stays_recorded_on_the_target()
+    {
+        using var top = Open("top");
+        using var parent = Open();
+        top.Changed([Guest], acceptsWrites: true);
+        parent.Changed([Guest], acceptsWrites: true);
+
+        parent.ForgetVisitorsOf(top, isClosing: true);
+        parent.DenyWriting(writersOnly: false);
+        parent.Forget();
+
+        Assert.StartsWith($"process {Guest} ", Assert.Single(new UnixVolumeServer().FormerUsers(scratch.Beside("s"))));
+    }
+
+    [Fact]
+    public void The_target_of_a_merge_waits_for_a_guest_that_has_not_connected_to_it()
+    {
+        using var top = Open("top");
+        using var parent = Open();
+        top.Changed([Guest], acceptsWrites: true);
+
+        parent.ReserveForVisitorsOf(top);
+
+        parent.Changed([Stale], acceptsWrites: true);
+        Assert.False(parent.ClaimWriting(Stale));
+        parent.Changed([Stale, Guest], acceptsWrites: true);
+        Assert.True(parent.ClaimWriting(Guest));
+    }
+
+    [Fact]
+    public void Only_the_guest_that_has_ejected_a_disk_after_a_restart_stops_being_its_user()
+    {
+        using (var before = Open())
+        {
+            before.Changed([Guest, Stale], acceptsWrites: false);
+        }
+        using var clients = Open();
+
+        clients.ForgetAbsent(Guest);
+
+        Assert.StartsWith($"process {Stale} ", Assert.Single(clients.Describe([])));
     }
 
     [Fact]

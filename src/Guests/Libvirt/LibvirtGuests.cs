@@ -159,12 +159,8 @@ sealed partial class LibvirtGuests(
     }
 
     /// <summary>Checks the pid file instead of querying libvirt, which stops before the node does.</summary>
-    public bool HasExited(Attachment attachment)
-    {
-        var pidFile = $"/run/libvirt/qemu/{attachment.GuestName}.pid";
-        return attachment.GuestName is not null && !starting.ContainsKey(attachment.Guest)
-            && (!File.Exists(pidFile) || int.TryParse(File.ReadAllText(pidFile), out var pid) && ProcessIdentity.Of(pid) is null);
-    }
+    public bool HasExited(Attachment attachment) => attachment.GuestName is not null && !starting.ContainsKey(attachment.Guest)
+        && (!File.Exists(PidFileOf(attachment)) || PidOf(attachment) is { } pid && ProcessIdentity.Of(pid) is null);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -336,6 +332,7 @@ sealed partial class LibvirtGuests(
             return;
         }
         open = [.. (await session.PollAsync(null, PollScope.None, host.Ending)).Files.Select(host.VolumeAt).OfType<Guid>()];
+        List<Attachment> unplugged = [];
         foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
         {
             if (DiskMap.Of(all).FindAddress(one.Disk) is { } top && open.Contains(top.Uuid))
@@ -343,13 +340,30 @@ sealed partial class LibvirtGuests(
                 disks.List.Update([one], merged => merged with { Volume = top.Uuid });
                 continue;
             }
-            if (await definitions.TryReleaseAsync(one))
-            {
-                await disks.DetachAsync(one);
-                host.Guests.At(guest).Watch?.RefreshDisks();
-            }
+            unplugged.Add(one);
         }
+        // A disk that another program keeps open must not hold back the others.
+        await Task.WhenAll(unplugged.Select(ReleaseUnpluggedAsync));
     }
+
+    async Task ReleaseUnpluggedAsync(Attachment unplugged)
+    {
+        if (!await definitions.TryReleaseAsync(unplugged))
+        {
+            return;
+        }
+        if (unplugged.State == AttachmentState.Reader && PidOf(unplugged) is { } qemu)
+        {
+            host.Volumes.NoteClosed(unplugged.Volume, qemu);
+        }
+        await disks.DetachAsync(unplugged);
+        host.Guests.At(unplugged.Guest).Watch?.RefreshDisks();
+    }
+
+    static string PidFileOf(Attachment attachment) => $"/run/libvirt/qemu/{attachment.GuestName}.pid";
+
+    static int? PidOf(Attachment attachment) =>
+        File.Exists(PidFileOf(attachment)) && int.TryParse(File.ReadAllText(PidFileOf(attachment)), out var pid) ? pid : null;
 
     GuestWatch Watch(string guest, string name)
     {

@@ -53,6 +53,11 @@ interface ILiveVolumes
     /// <summary>Extends an active thin volume without using the reserve. Files grow by themselves.</summary>
     Task ExtendAsync(Guid volume, long bytes) => Task.CompletedTask;
 
+    /// <summary>Records that a QEMU has closed a volume. After a node restart, it does that to an idle one without connecting.</summary>
+    void NoteClosed(Guid volume, int process)
+    {
+    }
+
     /// <summary>R10: lets only the guest of a disk write to one of its backing volumes. Call this before that becomes writable.</summary>
     void Reserve(Guid volume, Guid top)
     {

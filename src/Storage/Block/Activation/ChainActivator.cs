@@ -214,9 +214,9 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     {
         foreach (var parent in parents)
         {
-            var served = activator.Find(parent.Uuid)?.Served;
-            served?.ForgetUsersOf(top.Served);
-            if (closing.Contains(parent.Uuid) && parent.Slot?.Role != VolumeRole.Shared)
+            var (served, isClosing) = (activator.Find(parent.Uuid)?.Served, closing.Contains(parent.Uuid));
+            served?.ForgetUsersOf(top.Served, isClosing);
+            if (isClosing && parent.Slot?.Role != VolumeRole.Shared)
             {
                 served?.DenyWriting(writersOnly: false);
             }

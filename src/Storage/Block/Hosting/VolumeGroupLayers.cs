@@ -63,6 +63,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task ExtendAsync(Guid volume, long bytes) => extend($"{volume}", bytes);
 
+    public void NoteClosed(Guid volume, int process) => activator.Find(volume)?.Served.ForgetAbsent(process);
+
     public void Reserve(Guid volume, Guid top)
     {
         if (activator.Find(top) is { } disk)
