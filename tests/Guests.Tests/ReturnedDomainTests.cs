@@ -30,7 +30,7 @@ public sealed class ReturnedDomainTests : IDisposable
 
         A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
         Assert.Contains("does not respond", Assert.Throws<Refusal>(() => site.Start(A)).Message);
-        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => site.Unregister(A)).Message);
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => UnregisterHere(A)).Message);
 
         A.OtherDomain = null;
         Assert.Equal(DefinitionReply.Running, site.Start(A).State);
@@ -56,12 +56,41 @@ public sealed class ReturnedDomainTests : IDisposable
         site.Start(A);
         (A.OtherDomain, B.OtherDomain) = (Returned, Returned);
 
-        Assert.Contains("Run the command there", Assert.Throws<Refusal>(() => site.Unregister(B)).Message);
-        Assert.Contains("runs from the record", Assert.Throws<Refusal>(() => site.Unregister(A)).Message);
+        Assert.Contains("Run the command there", Assert.Throws<Refusal>(() => UnregisterHere(B)).Message);
+        Assert.Contains("runs from the record", Assert.Throws<Refusal>(() => UnregisterHere(A)).Message);
 
         site.Stop(A);
-        Assert.Contains("stays registered", Assert.Single(site.Unregister(A).Warnings!));
+        Assert.Contains("stays registered", Assert.Single(UnregisterHere(A).Warnings!));
     }
+
+    [Fact]
+    public void The_outdated_record_does_not_end_the_run_of_the_current_one()
+    {
+        site.Start(A);
+        var file = $".{Uuid}.run";
+        A.Folder.Write(file, A.Folder.Read(file)!.Replace($"{site.Stored()!.Run}", $"{Guid.AllBitsSet}"));
+        A.OtherDomain = Returned;
+
+        site.Stop(A);
+
+        Assert.Contains("registered in several domains", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.End)).Message);
+    }
+
+    [Theory]
+    [InlineData(nameof(DefinitionAction.Register))]
+    [InlineData(nameof(DefinitionAction.Unregister))]
+    [InlineData(nameof(DefinitionAction.SetDisk))]
+    public void A_change_that_names_no_domain_reaches_neither_record(string action)
+    {
+        var stored = site.Stored()!.Sequence;
+        A.OtherDomain = Returned;
+
+        Assert.Contains("--domain DOMAIN", Assert.Throws<Refusal>(() => site.Step(A, Enum.Parse<DefinitionAction>(action))).Message);
+
+        Assert.Equal(stored, site.Stored()!.Sequence);
+    }
+
+    DefinitionReply UnregisterHere(GuestHost host) => site.Step(host, new(DefinitionAction.Unregister, "vm", Direct: true)).Guest!;
 
     static DefinitionStepReply Returned(DefinitionStep step) =>
         new(step.Action == DefinitionAction.Find ? new("vm", Guid.Parse(Uuid), "", DefinitionReply.Stopped, null, null, []) : null);

@@ -29,7 +29,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     {
         this.saved = saved;
         (host, this.folder, store, sources) = (disks.Host, folder, new(disks), new(disks, poolDisks, others));
-        (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(sources, others, new(folder.Location)));
+        (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(store, sources, others, new(folder.Location)));
         var kept = new KeptGuests(folder, host.Log);
         var gate = new DefinitionGate(sources, runDisks, kept, folder);
         (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, folder), new(sources, kept, folder));
@@ -143,6 +143,10 @@ sealed class GuestDefinitions : IGuestDefinitions
     public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
     {
         step = step with { Guest = (step.Guest ?? "").Trim() };
+        if (step is { Direct: false, Action: DefinitionAction.Register or DefinitionAction.Unregister or DefinitionAction.SetDisk })
+        {
+            await doubles.RequireOneRecordAsync(step.Guest);
+        }
         var notes = new GuestNotes();
         switch (step.Action)
         {

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>A guest or disk that is restored while its domain is detached keeps its id, so it exists twice once that returns.</summary>
-sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks marks)
+sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomains others, DoubleMarks marks)
 {
     const string Cause = "as after a restore while a domain was detached";
 
@@ -16,6 +16,17 @@ sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks 
         var hasDisksElsewhere = replies[0].Exists(reply => reply?.Disks is [_, ..]);
         var own = new DefinitionStepReply(Disks: hasDisksElsewhere ? await sources.OwnAsync(guest.Definition, withWriters: false) : []);
         Refuse(guest.Definition, [own, .. replies.SelectMany(all => all)], marks);
+    }
+
+    /// <param name="guest">A name or a UUID.</param>
+    /// <exception cref="Refusal">Several domains have a record, so a request that names no domain could reach the wrong one.</exception>
+    public async Task RequireOneRecordAsync(string guest)
+    {
+        var elsewhere = (await others.AskAllAsync(new(DefinitionAction.Find, guest), QueryTimeout)).Count(IsRecord);
+        if (elsewhere > 1 || elsewhere == 1 && IsRecord(new((await store.FindAsync(guest))?.Describe())))
+        {
+            throw SeveralRecords(guest);
+        }
     }
 
     /// <exception cref="Refusal">The other record may be in a domain that does not respond.</exception>
@@ -44,8 +55,7 @@ sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks 
         }
         if (hasOtherRecord)
         {
-            throw Refusal.Conflict($"guest '{portable.Name}' is registered in several domains, {Cause}. Remove the outdated record with "
-                + $"'spm guest unregister {Shell.Word(portable.Name)} --domain DOMAIN'.");
+            throw SeveralRecords(portable.Name);
         }
         var marked = RunDisks.Of(portable).Append(portable.Uuid).Where(marks.Has).ToList();
         if (marked is not [] && replies.Contains(null))
@@ -54,6 +64,9 @@ sealed class GuestDoubles(DiskSources sources, OtherDomains others, DoubleMarks 
         }
         marked.ForEach(marks.Remove);
     }
+
+    static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
+        + $"Remove the outdated record with 'spm guest unregister {Shell.Word(guest)} --domain DOMAIN'.");
 
     static Refusal Undecided(string guest) => Refusal.Unavailable($"guest '{guest}' or one of its disks was in several domains, and a "
         + "domain that may have the current one does not respond. Try again when it does, or detach it if it is lost.");

@@ -207,6 +207,11 @@ sealed class GuestRuns(
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         var run = Read(guest.Uuid);
+        if (run is { Phase: not RunPhase.Ended } && run.Id != guest.Record?.Run)
+        {
+            // The node of an outdated double must leave the run to the node that has its record.
+            await doubles.RequireOneRecordAsync($"{guest.Uuid}");
+        }
         if (run is { Phase: RunPhase.Stopping })
         {
             await SaveAsync(guest, run, run.HasState ? run.Files.Read(flushes: true) : null);
