@@ -116,13 +116,9 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         return [.. found.DistinctBy(disk => disk.Top.Volume)];
     }
 
-    /// <summary>A manual backup of a named disk may save the outdated one, because the user may want it before deleting it.</summary>
+    /// <summary>A backup of the outdated disk would become the newest one of the current disk.</summary>
     async Task LeaveOutDoublesAsync(BackupSelection selection)
     {
-        if (request is { NamesDisks: true, IsAutomatic: false })
-        {
-            return;
-        }
         var (all, own) = (context.Domains.All, domains[0].Node.Url);
         var uncovered = CoversHost || all.All(domain => domain.Url != own) ? [] : all.Where(domain => domain.Url != own);
         var answers = await DomainQuery.AskAsync(uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On));
@@ -138,7 +134,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             selection.Chosen.Remove(disk);
             Fail($"'{disk.Name}' in domain '{disk.Domain.Node.Name}' was not backed up", Refusal.Conflict(
                 $"'{rival.Name}' in domain '{rival.Domain.Node.Name}' has the same id, as after a restore while a domain was detached. "
-                + "Delete the outdated one, which is normally in the domain that has returned."));
+                + "Delete the outdated one, which is normally in the domain that has returned. 'spm disk export' saves a copy."));
         }
     }
 

@@ -67,7 +67,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
     {
         var definition = copyName is null ? archive.Definition : PortableXml.Edit(archive.Definition, Rename);
         await node.StepAsync(new(DefinitionAction.CheckVacancy, name, $"{definition.Root}"));
-        RefuseRunningOriginal();
+        CheckOriginals();
         await source.VerifyAsync();
         foreach (var domain in domains)
         {
@@ -100,7 +100,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         }
     }
 
-    void RefuseRunningOriginal()
+    void CheckOriginals()
     {
         bool IsOriginal(VolumeReply volume) =>
             PortableXml.WritableDisks(archive.Definition).Any(disk => GuestArchives.HasIdentity(disk, volume.Image, volume.Disk));
@@ -109,6 +109,11 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         {
             throw Refusal.Conflict($"the original guest may be running: its disk '{used.Alias}' is active on "
                 + $"{string.Join(", ", DiskSummary.HostsOf(used))}. Stop it, or restore a copy with --name.");
+        }
+        foreach (var survivor in Volumes.Where(one => copyName is null && VolumePart.IsTop(one) && IsOriginal(one)))
+        {
+            context.Warn($"the original's disk '{survivor.Alias ?? survivor.Volume}' still exists, and may be newer than the backup. To "
+                + "use it, exchange the restored disk for it with 'spm guest detach' and 'spm guest attach'.");
         }
     }
 
