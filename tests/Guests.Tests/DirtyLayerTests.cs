@@ -1,19 +1,22 @@
 namespace OvirtSpm.Guests.Tests;
 
-/// <summary>A snapshot was taken of an image with lazy refcounts whose QEMU had crashed.</summary>
-public sealed class DirtyLayerTests
+/// <summary>A guest runs on an image whose previous QEMU has crashed.</summary>
+public sealed class DirtyLayerTests : IDisposable
 {
+    readonly GuestWorld world = GuestWorld.Started();
+    readonly ScriptedQemu qemu;
+
+    public DirtyLayerTests()
+    {
+        world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+        qemu = world.Source.StartQemu("running");
+    }
+
+    public void Dispose() => world.Dispose();
+
     [Fact]
     public void A_live_merge_does_not_write_to_a_dirty_layer()
     {
-        using var world = GuestWorld.Started();
-        world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
-        var qemu = world.Source.StartQemu("running");
-        void Run(GuestWork work)
-        {
-            world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(work with { Disks = ["db"] })));
-            world.Settle();
-        }
         Run(new GuestWork.Snapshot("s1", Quiesce: "off"));
         qemu.Images.Dirty.Add(qemu.Images.Chain[1]);
 
@@ -22,5 +25,21 @@ public sealed class DirtyLayerTests
         var tasks = world.Await(world.Source.CallAsync(node => Task.FromResult(node.GuestTasks!.List())));
         Assert.Contains("while the guest is off", $"{tasks[^1].Error}");
         Assert.Equal(2, world.AssertDiskIsIntact().Count);
+    }
+
+    [Fact]
+    public void A_live_resize_removes_the_unusable_bitmap_of_another_program()
+    {
+        qemu.Images.InconsistentBitmaps.Add("foreign");
+
+        Run(new GuestWork.Resize(2L << 30));
+
+        Assert.Equal(2L << 30, qemu.Images.SizeBytes);
+    }
+
+    void Run(GuestWork work)
+    {
+        world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(work with { Disks = ["db"] })));
+        world.Settle();
     }
 }

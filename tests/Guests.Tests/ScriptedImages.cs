@@ -14,6 +14,9 @@ sealed class ScriptedImages(string socket)
     /// <summary>The nodes whose lazy refcounts are not up to date.</summary>
     public HashSet<string> Dirty { get; } = [];
 
+    /// <summary>The bitmaps of the top that a crashed QEMU has left in use.</summary>
+    public List<string> InconsistentBitmaps { get; } = [];
+
     public long SizeBytes { get; set; } = GuestWorld.DiskBytes;
 
     /// <summary>The kind of the device's first error. With -blockdev, QEMU never resets it.</summary>
@@ -60,5 +63,6 @@ sealed class ScriptedImages(string socket)
     {
         NodeName = node, Drv = driver, File = $"nbd+unix:///?socket={Sockets[image]}", Ro = Chain.IndexOf(image) > 0,
         Image = new { VirtualSize = SizeBytes, DirtyFlag = Dirty.Contains(node) },
+        DirtyBitmaps = InconsistentBitmaps.Where(_ => node == Chain[0]).Select(name => new { name, Inconsistent = true }),
     };
 }

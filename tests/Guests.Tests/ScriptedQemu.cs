@@ -158,6 +158,10 @@ sealed class ScriptedQemu : IQmpTransport
             case "transaction":
                 Images.Chain.InsertRange(0, arguments["actions"]!.AsArray().Select(action => (string)action!["data"]!["overlay"]!));
                 break;
+            case "block-dirty-bitmap-remove":
+                return Images.InconsistentBitmaps.Remove((string)arguments["name"]!) ? null : "no such bitmap";
+            case "block_resize" when Images.InconsistentBitmaps is not []:
+                return "a bitmap is inconsistent";
             case "block_resize":
                 Images.SizeBytes = (long)arguments["size"]!;
                 break;

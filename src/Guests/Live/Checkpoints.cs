@@ -66,12 +66,9 @@ static class Checkpoints
         await orders.TransactAsync(Carry(from, to with { Bitmaps = [.. to.Bitmaps.Where(there => !IsStale(there))] }));
     }
 
-    /// <summary>
-    /// Whether a QEMU crash has left a checkpoint's bitmap inconsistent. QEMU refuses to resize an image that has such a bitmap.
-    /// </summary>
-    public static bool IsBroken(DirtyBitmap bitmap) => !bitmap.IsComplete && Checkpoint.Of(bitmap) is not null;
-
-    public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) => RemoveAsync(orders, image, IsBroken);
+    /// <summary>Removes the checkpoints that have missed writes, as after a crash of QEMU.</summary>
+    public static Task RemoveBrokenAsync(GuestOrders orders, OpenImage image) =>
+        RemoveAsync(orders, image, bitmap => !bitmap.IsComplete && Checkpoint.Of(bitmap) is not null);
 
     public static async Task RemoveAsync(GuestOrders orders, OpenImage image, Func<DirtyBitmap, bool> which)
     {

@@ -4,7 +4,11 @@ using OvirtSpm.Monitor.Guests;
 namespace OvirtSpm.Monitor.Orders;
 
 /// <param name="IsComplete">The bitmap is recording and consistent, so it covers every write since its creation.</param>
-public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsComplete);
+public sealed record DirtyBitmap(string Name, long GranularityBytes, bool IsPersistent, bool IsComplete)
+{
+    /// <summary>A QEMU has crashed while it used the bitmap. No program can use it now, and QEMU refuses to resize its image.</summary>
+    public bool IsInconsistent { get; init; }
+}
 
 /// <summary>One image that QEMU has open.</summary>
 /// <param name="Node">The name of the image's format node.</param>
@@ -94,7 +98,8 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
             node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), qcow2?.Text("compat") == "1.1",
             [
                 .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(
-                    bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))),
+                    bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))
+                    { IsInconsistent = bitmap.Flag("inconsistent") }),
             ], qcow2?.Flag("extended-l2") == true) { IsDirty = node.Member("image")?.Flag("dirty-flag") == true };
     }
 }

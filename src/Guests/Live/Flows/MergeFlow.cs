@@ -10,7 +10,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         var depth = disk.Volumes.TakeWhile(volume => volume.Uuid != Work.Note.Disks[0]).Count();
         var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
         var parentCannotGrow = !merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower
-            && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(Checkpoints.IsBroken);
+            && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(bitmap => bitmap.IsInconsistent);
         if (parentCannotGrow)
         {
             // Pull instead when deleting a snapshot or resuming a merge, where the direction makes no difference to the user.

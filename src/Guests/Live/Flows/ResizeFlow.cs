@@ -45,7 +45,7 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             {
                 await Host.AwaitSwitchableAsync([volume.Uuid]);
                 await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
-                await Checkpoints.RemoveBrokenAsync(guest.Orders, image);
+                await Checkpoints.RemoveAsync(guest.Orders, image, bitmap => bitmap.IsInconsistent);
                 // QEMU notifies only the users of the node that is resized, and the device's node may be a filter above the image.
                 var root = graph.Chains.FirstOrDefault(chain => chain.Images[0].Node == image.Node)?.Root ?? image.Node;
                 await guest.Orders.RunAsync("block_resize", new { NodeName = root, Size = volume.Slot.CapacityBytes });
