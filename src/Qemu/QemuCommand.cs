@@ -10,15 +10,15 @@ static class QemuCommand
     const int Interrupted = 128 + 2;
 
     /// <summary>Runs qemu-img and returns its standard output.</summary>
-    /// <param name="alsoGood">A nonzero exit code that reports a finding rather than a failure.</param>
+    /// <param name="findings">The nonzero exit codes that report a finding rather than a failure.</param>
     /// <param name="what">The operation and the volume, for error messages.</param>
     /// <param name="directory">The working directory, which contains the sockets.</param>
     /// <param name="createsFiles">
     /// qemu-img creates files for the user, so it keeps this process's privileges. It must be given only raw images.
     /// </param>
     public static async Task<string> RunAsync(
-        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop, int alsoGood = 0,
-        bool createsFiles = false)
+        string what, string directory, IEnumerable<string> arguments, IProgress<double>? progress, CancellationToken stop,
+        int[]? findings = null, bool createsFiles = false)
     {
         using var process = QemuProcess.Start("qemu-img", arguments, directory,
             "qemu-img is not installed; it is needed to create and modify the qcow2 images of thin volumes. "
@@ -31,7 +31,7 @@ static class QemuCommand
             // Ctrl-C signals the whole foreground process group, and qemu-img may exit before this process has handled it.
             throw new OperationCanceledException($"{what} was interrupted");
         }
-        return process.ExitCode == 0 || process.ExitCode == alsoGood
+        return process.ExitCode == 0 || findings?.Contains(process.ExitCode) == true
             ? await output
             : throw Refusal.Unavailable($"{what} failed in qemu-img: {(await complaint).Trim()}");
     }

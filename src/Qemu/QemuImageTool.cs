@@ -15,6 +15,9 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     /// </summary>
     const int LeaksOnly = 3;
 
+    /// <summary>The exit code of qemu-img check for wrong tables, and for lazy refcounts that were not written.</summary>
+    const int Inconsistent = 2;
+
     readonly QemuTransfer transfer = new(space, server, scratch, clock);
 
     public async Task CheckAsync(IReadOnlyList<ImageLayer> layers)
@@ -57,7 +60,14 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     {
         await using var served = await ServeAsync([image], null, _ => false);
         var report = await QemuCommand.RunAsync($"checking volume {image.Volume}", served.Directory,
-            ["check", "--output=json", WithoutBacking(served, image)], null, stop, LeaksOnly);
+            ["check", "--output=json", WithoutBacking(served, image)], null, stop, [LeaksOnly, Inconsistent]);
+        // qemu-img omits this field if it is zero.
+        if (report.Contains("\"corruptions\"", StringComparison.Ordinal))
+        {
+            throw Refusal.Unavailable($"the used size of volume {image.Volume} is unknown, because its qcow2 tables are damaged or its "
+                + "lazy refcounts were not written. Make a copy with new tables: "
+                + $"'spm volume create NAME --from {Shell.Word(image.Volume)}'.");
+        }
         return Read(report, "image-end-offset", $"volume {image.Volume}");
     }
 
@@ -141,6 +151,12 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         if (info.RootElement.GetProperty("virtual-size").GetInt64() is var has && has >= capacityBytes)
         {
             return has; // an earlier attempt has already resized it
+        }
+        if (info.RootElement.TryGetProperty("snapshots", out _)
+            && info.RootElement.GetProperty("format-specific").GetProperty("data").GetProperty("compat").ValueEquals("0.10"))
+        {
+            throw Refusal.Unavailable($"volume {image.Volume} cannot grow, because it is a qcow2 image of version 2 with internal "
+                + "snapshots. A copy of its disk can: 'spm volume create NAME --from DISK'.");
         }
         foreach (var (bitmap, _, _, _) in ImageBitmaps.Of(info.RootElement).Where(bitmap => bitmap.IsInUse))
         {

@@ -30,6 +30,36 @@ public sealed class CliDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task A_reduction_of_an_image_with_wrong_reference_counts_advises_a_copy_that_works()
+    {
+        var file = await CreateAsync();
+        var io = QemuTool.Need("qemu-io", "qemu-utils");
+        await QemuTool.RunAsync(io, "-f", "qcow2", "-c", "write -P 77 0 64k", file);
+        // The refcount block is the third cluster, and the data is in the sixth.
+        await QemuTool.RunAsync(io, "-f", "raw", "-c", $"write -P 0 {2 * 65536 + 5 * sizeof(ushort)} 2", file);
+
+        (await RunAsync("volume", "reduce", "db")).Refused($"'spm volume create NAME --from {Disk}'");
+
+        await SpmAsync("volume", "create", "copy", "--from", Disk);
+        await SpmAsync("volume", "reduce", "copy");
+        await SpmAsync("volume", "export", "copy", files.PathOf("out"), "--format", "raw");
+        Assert.Equal(77, (await File.ReadAllBytesAsync(files.PathOf("out"), TestContext.Current.CancellationToken))[0]);
+    }
+
+    [Fact]
+    public async Task A_resize_of_an_old_image_with_internal_snapshots_advises_a_copy_that_works()
+    {
+        var file = await CreateAsync();
+        await QemuTool.RunAsync("qemu-img", "amend", "-o", "compat=0.10", file);
+        await QemuTool.RunAsync("qemu-img", "snapshot", "-c", "internal", file);
+
+        (await RunAsync("disk", "resize", "db", "16M")).Refused("'spm volume create NAME --from DISK'");
+
+        await SpmAsync("volume", "create", "copy", "--from", "db");
+        Assert.Equal(16 << 20, (await SpmAsync("disk", "resize", "copy", "16M")).GetProperty("virtualSizeBytes").GetInt64());
+    }
+
+    [Fact]
     public async Task A_short_prefix_deletes_for_a_script_unless_the_domain_refuses_it_and_an_option_is_no_name()
     {
         await CreateAsync();
