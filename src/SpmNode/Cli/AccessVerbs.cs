@@ -68,6 +68,10 @@ static class AccessVerbs
                 $"spm: '{grant.Name}' has the role {grant.Role}{(grant.Ends is { } end ? $" until {Day(end)}" : "")}. This token is not "
                 + "shown again.\nOn the other machine: SPM_TOKEN=TOKEN SPM_URL=HOST spm …; other clients send 'Authorization: Bearer "
                 + "TOKEN' over https and trust the certificate that 'spm access ca' prints."));
+            if (DomainRoute.Current is { Chosen: { } chosen, All: [var home, ..] } && chosen.Name != home.Name)
+            {
+                CommandContext.Note($"the gateway accepts this token only once '{chosen.Name}' is the home domain; now it is '{home.Name}'");
+            }
         });
         return command.In(DomainScope.Home);
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Images;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -21,7 +22,7 @@ static class DiskDeleteVerb
             {
                 throw Refusal.Conflict($"'{disk.Name}' is not a template. 'spm disk delete' deletes a disk.");
             }
-            Confirm(disk, parsed.GetValue(yes));
+            Confirm(disk, disk.DefinedIn is [_, ..] ? await FindDoubleAsync(call, disk) : null, parsed.GetValue(yes));
             // The UUID keeps the request from deleting more than was shown, or another disk that has taken the name.
             var request = new DeleteDiskRequest(parsed.GetValue(wipe), parsed.GetValue(discard)) { Disk = disk.Volume };
             var deleted = (await call.RunAsync("deleting", request)).Deleted!;
@@ -36,7 +37,15 @@ static class DiskDeleteVerb
     static IEnumerable<DiskSnapshotReply> SnapshotsOf(DiskInfoReply disk) =>
         disk.Snapshots.TakeWhile(one => one.Part != VolumePart.NamedParent);
 
-    static void Confirm(DiskInfoReply disk, bool isConfirmed)
+    /// <returns>The name of another domain that has a disk with the same id.</returns>
+    static async Task<string?> FindDoubleAsync(DiskCall call, DiskInfoReply disk)
+    {
+        var id = (await call.AskAsync(new GetVolumeRequest(disk.Volume))).Disk ?? disk.Image;
+        var others = await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), call.Target.Url);
+        return others.FirstOrDefault(other => other.Volumes.Any(one => one.State == "ready" && (one.Disk ?? one.Image) == id)).Domain;
+    }
+
+    static void Confirm(DiskInfoReply disk, string? otherDomain, bool isConfirmed)
     {
         if (disk.Protected)
         {
@@ -47,15 +56,16 @@ static class DiskDeleteVerb
             throw Refusal.Conflict($"disk '{disk.Name}' is in use by guest '{running}'. Stop that guest, or detach the disk from it.");
         }
         var names = string.Join(", ", SnapshotsOf(disk).Select(it => $"'{it.Name}'"));
-        var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}";
+        var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}, unless another disk needs them";
         CommandContext.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
         if (disk.Snapshots.FirstOrDefault(one => one.Part == VolumePart.NamedParent) is { } parent)
         {
             CommandContext.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
         }
+        var effect = otherDomain is null ? "and will not start without it" : $"of which domain '{otherDomain}' has another version";
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
-            CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, and will not start without it");
+            CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, {effect}");
         }
         if (disk.UncheckedHosts is not [])
         {

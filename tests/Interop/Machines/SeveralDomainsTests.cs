@@ -207,7 +207,9 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
         await Task.WhenAll(new[] { a, b }.Select(host => NodeCluster.WaitAsync($"{host.Name} has the CA key of 'big'", async () =>
             (await host.TypeAsync("ls /var/lib/spm/domains/big/identity/authority-*.key")).ExitCode == 0)));
         var former = Remote;
-        token = await a.DoAsync("spm access add carol --role viewer --domain big");
+        var added = (await a.TypeAsync("spm access add carol --role viewer --domain big")).Succeeded();
+        Assert.Contains("only once 'big' is the home domain", added.Error);
+        token = added.Output.Trim();
         await a.RefusedAsync("spm domain detach main", "--home");
         await a.DoAsync("spm domain detach main --home big");
         await Task.WhenAll(a.KillAsync("main", "TERM"), a.KillAsync("gateway", "TERM"));
