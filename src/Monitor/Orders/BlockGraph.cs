@@ -98,8 +98,8 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
             node.Member("image")?.Number("virtual-size") ?? 0, node.Flag("ro"), qcow2?.Text("compat") == "1.1",
             [
                 .. (node.Member("dirty-bitmaps") ?? default).Items().Where(bitmap => bitmap.Text("name") is not null).Select(bitmap => new DirtyBitmap(
-                    bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"), bitmap.Flag("recording") && !bitmap.Flag("inconsistent"))
-                    { IsInconsistent = bitmap.Flag("inconsistent") }),
+                    bitmap.Text("name")!, bitmap.Number("granularity") ?? 0, bitmap.Flag("persistent"),
+                    bitmap.Flag("recording") && !bitmap.Flag("inconsistent")) { IsInconsistent = bitmap.Flag("inconsistent") }),
             ], qcow2?.Flag("extended-l2") == true) { IsDirty = node.Member("image")?.Flag("dirty-flag") == true };
     }
 }

@@ -70,7 +70,7 @@ static class AccessVerbs
                 + "TOKEN' over https and trust the certificate that 'spm access ca' prints."));
             if (DomainRoute.Current is { Chosen: { } chosen, All: [var home, ..] } && chosen.Name != home.Name)
             {
-                CommandContext.Note($"the gateway accepts this token only once '{chosen.Name}' is the home domain; now it is '{home.Name}'");
+                CommandContext.Note($"the gateway accepts this token only once '{chosen.Name}' is the home domain, not '{home.Name}'");
             }
         });
         return command.In(DomainScope.Home);
