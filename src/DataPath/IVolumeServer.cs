@@ -8,6 +8,13 @@ interface IVolumeServer
 
     /// <summary>Describes the running programs that were connected to this socket when it was last closed, and may reconnect.</summary>
     IReadOnlyList<string> FormerUsers(string socketPath) => [];
+
+    /// <summary>Whether a read-only volume was activated for its own sake, and not only as a parent. This outlasts a restart.</summary>
+    bool IsExplicit(string socketPath) => false;
+
+    void SetExplicit(string socketPath, bool isExplicit)
+    {
+    }
 }
 
 interface IServedVolume : IAsyncDisposable
@@ -37,6 +44,11 @@ interface IServedVolume : IAsyncDisposable
 
     /// <summary>Forgets a process that has closed the volume without having reconnected since the node's restart.</summary>
     void ForgetAbsent(int process)
+    {
+    }
+
+    /// <summary>Does the same for the users of a volume that a pull has made independent of this one.</summary>
+    void ForgetAbsentUsersOf(IServedVolume formerChild)
     {
     }
 

@@ -152,6 +152,8 @@ sealed class SocketClients : INbdClients, IDisposable
     /// <inheritdoc cref="DataPath.IServedVolume.ForgetAbsent"/>
     public void ForgetAbsent(int process) => Forget((pid, client) => pid == process && client is { IsAbsent: true, MayWrite: true });
 
+    public void ForgetAbsentVisitorsOf(SocketClients child) => child.Visitors(_ => true).ToList().ForEach(one => ForgetAbsent(one.Pid));
+
     /// <summary>Forgets all clients but the denied ones, which could otherwise return as writers.</summary>
     public void Forget() => Forget((_, client) => client.Right != Right.Denied || client.HasExited);
 

@@ -11,6 +11,8 @@ namespace OvirtSpm.Linux;
 /// <summary>Serves NBD exports on Unix sockets, with buffers aligned for direct I/O.</summary>
 sealed class UnixVolumeServer : IVolumeServer
 {
+    const string ExplicitSuffix = ".explicit";
+
     static readonly NbdServerOptions options = new() { Memory = AlignedBufferPool.Shared };
 
     /// <summary>Whether to record each socket's clients on disk, because guests outlive a node process.</summary>
@@ -40,6 +42,27 @@ sealed class UnixVolumeServer : IVolumeServer
         return clients.Describe([]);
     }
 
+    public bool IsExplicit(string socketPath) => File.Exists(socketPath + ExplicitSuffix);
+
+    public void SetExplicit(string socketPath, bool isExplicit)
+    {
+        try
+        {
+            if (isExplicit)
+            {
+                File.WriteAllBytes(socketPath + ExplicitSuffix, []);
+            }
+            else if (IsExplicit(socketPath))
+            {
+                File.Delete(socketPath + ExplicitSuffix);
+            }
+        }
+        catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
+        {
+            Log.LogWarning("A restarted node will not know why {Path} is active: {Message}", socketPath, refused.Message);
+        }
+    }
+
     public Stream StreamOf(Socket socket)
     {
         try
@@ -65,6 +88,14 @@ sealed class UnixVolumeServer : IVolumeServer
         public void ForgetUsers() => clients?.Forget();
 
         public void ForgetAbsent(int process) => clients?.ForgetAbsent(process);
+
+        public void ForgetAbsentUsersOf(IServedVolume formerChild)
+        {
+            if (formerChild is Served { Clients: { } above })
+            {
+                clients?.ForgetAbsentVisitorsOf(above);
+            }
+        }
 
         public void ForgetUsersOf(IServedVolume top, bool isClosing)
         {

@@ -165,15 +165,17 @@ public sealed class SocketRightsTests : IDisposable
     }
 
     [Fact]
-    public void Only_the_guest_that_has_ejected_a_disk_after_a_restart_stops_being_its_user()
+    public void Only_the_guest_that_has_closed_a_volume_after_a_restart_stops_being_its_user()
     {
         using (var before = Open())
         {
             before.Changed([Guest, Stale], acceptsWrites: false);
         }
         using var clients = Open();
+        using var pulled = Open("pulled");
+        pulled.Changed([Guest], acceptsWrites: true);
 
-        clients.ForgetAbsent(Guest);
+        clients.ForgetAbsentVisitorsOf(pulled);
 
         Assert.StartsWith($"process {Stale} ", Assert.Single(clients.Describe([])));
     }

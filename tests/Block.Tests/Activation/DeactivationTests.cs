@@ -44,11 +44,7 @@ public sealed class DeactivationTests
     [Fact]
     public async Task R10_a_lost_volume_is_not_served_read_only_or_as_a_parent_while_its_former_guest_runs()
     {
-        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
-        var (parent, top) = (await term.CreateAsync(), Guid.Parse("eeeeeeee-0000-0000-0000-000000000002"));
-        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{parent}" });
-        term.Lun.Poke(MovePools.OffsetOf(term, top), MarkingImager.Mark);
-        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var (host, parent, top) = await ChainAsync();
         var chains = host.Volumes().Chains;
         host.Outlived[$"{parent}"] = ["process 4711 (qemu)"];
 
@@ -70,17 +66,43 @@ public sealed class DeactivationTests
     [InlineData(true)]
     public async Task R10_the_users_of_a_closed_parent_or_incoming_disk_may_never_write_to_it(bool isIncoming)
     {
-        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
-        var (parent, top) = (await term.CreateAsync(), Guid.Parse("eeeeeeee-0000-0000-0000-000000000002"));
-        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{parent}" });
-        term.Lun.Poke(MovePools.OffsetOf(term, top), MarkingImager.Mark);
-        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var (host, parent, top) = await ChainAsync();
         var chains = host.Volumes().Chains;
         await chains.ActivateAsync($"{top}", readOnly: isIncoming, incoming: isIncoming);
 
         await chains.DeactivateAsync(top, null, force: true);
 
         Assert.Equal(isIncoming ? [($"{top}", true), ($"{parent}", false)] : [($"{parent}", false)], host.Denied);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_restarted_node_knows_whether_a_snapshot_is_still_active_by_itself(bool isReleased)
+    {
+        var (host, parent, top) = await ChainAsync();
+        var (before, after) = (host.Volumes().Chains, host.Volumes().Chains);
+        await before.ActivateAsync($"{top}", readOnly: false);
+        await before.ActivateAsync($"{parent}", readOnly: true);
+        await (isReleased ? before.DeactivateAsync(parent, null) : Task.CompletedTask);
+
+        await after.RestoredAsync();
+        await after.DeactivateAsync(top, null);
+
+        Assert.Equal(isReleased, host.Activator.Find(parent) is null);
+    }
+
+    [Fact]
+    public async Task R10_a_volume_does_not_return_to_its_guest_with_a_shorter_chain()
+    {
+        var (host, _, top) = await ChainAsync();
+        await host.Volumes().Chains.ActivateAsync($"{top}", readOnly: false);
+        var view = await LunReader.ViewAsync(host.Domain);
+        var volume = view.Find($"{top}");
+        var merged = volume with { Tags = volume.Tags with { Parent = Guid.Empty }, Slot = volume.Slot! with { Parent = Guid.Empty } };
+
+        Assert.True(await WriteStamp.IsLastWriterAsync(host.Domain, view, volume, host.Membership.Identity));
+        Assert.False(await WriteStamp.IsLastWriterAsync(host.Domain, view, merged, host.Membership.Identity));
     }
 
     [Theory]
@@ -160,5 +182,14 @@ public sealed class DeactivationTests
         var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
         await host.Activator.ActivateAsync($"{volume}", readOnly: false);
         return (host, volume);
+    }
+
+    static async Task<(TestHost Host, Guid Parent, Guid Top)> ChainAsync()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var (parent, top) = (await term.CreateAsync(), Guid.Parse("eeeeeeee-0000-0000-0000-000000000002"));
+        await term.Creation.CreateAsync(TestTerm.Request(top, bytes: 0) with { Parent = $"{parent}" });
+        term.Lun.Poke(MovePools.OffsetOf(term, top), MarkingImager.Mark);
+        return (await TestHost.JoinAsync(term.Lun.OpenAgain(), 2), parent, top);
     }
 }

@@ -101,6 +101,12 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     public IReadOnlyList<string> FormerUsers(string socketPath) =>
         [.. Programs, .. Outlived.GetValueOrDefault(Path.GetFileNameWithoutExtension(socketPath), [])];
 
+    Dictionary<string, bool> Explicit { get; } = [];
+
+    public bool IsExplicit(string socketPath) => Explicit.GetValueOrDefault(socketPath);
+
+    public void SetExplicit(string socketPath, bool isExplicit) => Explicit[socketPath] = isExplicit;
+
     public IServedVolume Serve(string socketPath, INbdExport export) => new Served(socketPath, this);
 
     /// <summary>The same host id, membership and volumes as a node of its own that is running.</summary>

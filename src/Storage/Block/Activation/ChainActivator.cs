@@ -55,6 +55,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     {
                         added.Add(layer.Uuid);
                         below.Add(layer.Uuid);
+                        activator.Exporter.SetExplicit(layer.Uuid, false);
                     }
                     await activator.ActivateAsync(layer.Name, readOnly: true, route: route);
                 }
@@ -76,6 +77,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                     await activator.Modes.StandByAsync(active.Volume, holdsReads: false);
                 }
                 below.Remove(active.Volume);
+                activator.Exporter.SetExplicit(active.Volume, readOnly && !incoming);
                 return Describe(active, chain, incoming);
             }
             catch
@@ -120,6 +122,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 if (activator.Find(volume) is { ReadOnly: true } && below.Add(volume))
                 {
                     // The volume was also activated explicitly. Drop that activation, and keep it active as a backing volume.
+                    activator.Exporter.SetExplicit(volume, false);
                     return;
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
@@ -136,6 +139,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 top.Served.DenyWriting(writersOnly: view.Find(volume)?.Slot?.Role != VolumeRole.Internal);
             }
             await activator.DeactivateAsync(volume, slot, force);
+            activator.Exporter.SetExplicit(volume, false);
             orphans.Remove(volume);
             if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
             {
@@ -182,6 +186,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             await activator.Modes.SetAccessAsync(
                 volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
             _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
+            activator.Exporter.SetExplicit(volume, false);
         }
         finally
         {
@@ -201,6 +206,10 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             if (formerChild is null || below.Contains(volume) && !ActiveChains(await LunReader.ViewAsync(domain)).Exists(chain => chain[0].Parent == volume && chain[0].Uuid != formerChild))
             {
                 await ReleaseAsync([volume]);
+            }
+            else if (activator.Find(formerChild.Value) is { } child)
+            {
+                activator.Find(volume)?.Served.ForgetAbsentUsersOf(child.Served);
             }
         }
         finally
@@ -251,7 +260,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
-    /// <summary>Rebuilds the state after a restart, assuming that the backing volumes of an active volume were activated with it.</summary>
+    /// <summary>Rebuilds the state after a restart. A backing volume was activated with its disk, unless it is marked explicit.</summary>
     public async Task RestoredAsync()
     {
         if (activator.Active.All(active => !active.ReadOnly))
@@ -268,6 +277,8 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             }
             orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
                 .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
+            below.RemoveWhere(activator.Exporter.IsExplicit);
+            orphans.RemoveWhere(activator.Exporter.IsExplicit);
         }
         finally
         {

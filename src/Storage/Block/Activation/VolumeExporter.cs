@@ -31,6 +31,11 @@ sealed class VolumeExporter(
     /// <inheritdoc cref="IVolumeServer.FormerUsers"/>
     public IReadOnlyList<string> FormerUsers(Guid volume) => server.FormerUsers(SocketOf(volume));
 
+    /// <inheritdoc cref="IVolumeServer.IsExplicit"/>
+    public bool IsExplicit(Guid volume) => server.IsExplicit(SocketOf(volume));
+
+    public void SetExplicit(Guid volume, bool isExplicit) => server.SetExplicit(SocketOf(volume), isExplicit);
+
     public void RefuseMappedExclusive(bool exclusive)
     {
         if (exclusive && Mapped is { MapsNew: true, IsOptional: false })

@@ -5,9 +5,9 @@ namespace OvirtSpm.Storage.Block.Activation;
 /// <summary>G7: a value that changes whenever a host makes a volume writable.</summary>
 /// <remarks>
 /// The stamp is the text <c>SPM_WRITER host generation timestamp</c>, 4 KiB before the end of the volume's lease area, where sanlock stores
-/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID</c> and the boot id. A change that is no activation begins with a
-/// word instead of the host id. The host's entry in the activation map covers the write. A reduction leaves the content and the stamp as
-/// they are, and copies the stamp to 8 KiB before the end.
+/// nothing. An activation appends <c>VOLUME-GENERATION:START-OF-LV-UUID:CHAIN-LENGTH</c> and the boot id. A change that is no activation
+/// begins with a word instead of the host id. The host's entry in the activation map covers the write. A reduction leaves the content and
+/// the stamp as they are, and copies the stamp to 8 KiB before the end.
 /// </remarks>
 static class WriteStamp
 {
@@ -50,8 +50,12 @@ static class WriteStamp
         Convert.ToBase64String(await ReadSectorAsync(domain.Leases, OffsetOf(slot)), 0, ComparedBytes);
 
     /// <summary>A volume that is restored, or moved away and back, keeps its name and generation, but gets a new LV.</summary>
-    static string StateOf(DomainView view, VolumeInfo volume) =>
-        $"{volume.Slot!.Generation}:{view.Group.Find(volume.Name)!.Uuid.ToString()[..6]}";
+    /// <remarks>A merge of older snapshots changes only the length of the chain.</remarks>
+    static string StateOf(DomainView view, VolumeInfo volume)
+    {
+        var layers = (ImageChain.Of(volume, view.Find) as ImageChain.Whole)?.Volumes.Count;
+        return $"{volume.Slot!.Generation}:{view.Group.Find(volume.Name)!.Uuid.ToString()[..6]}:{layers}";
+    }
 
     static async Task<byte[]> ReadSectorAsync(ILeaseArea leases, long offset)
     {
