@@ -37,6 +37,19 @@ public sealed class ReturnedDomainTests : IDisposable
     }
 
     [Fact]
+    public void A_host_forgets_a_removed_double_without_starting_the_guest()
+    {
+        A.OtherDomain = Returned;
+        Assert.Throws<Refusal>(() => site.Start(A));
+        A.OtherDomain = _ => new();
+
+        site.Wait(31);
+
+        A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
+        Assert.Equal(DefinitionReply.Running, site.Start(A).State);
+    }
+
+    [Fact]
     public void A_refused_start_does_not_save_the_files_of_an_interrupted_run()
     {
         site.Start(A);

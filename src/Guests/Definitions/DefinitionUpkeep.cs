@@ -8,9 +8,10 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>The loops that publish each guest's XML on this host, and save the firmware state of those that run here.</summary>
 sealed class DefinitionUpkeep(
     AttachmentService disks, DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local,
-    GuestFolder folder)
+    GuestDoubles doubles, GuestFolder folder)
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
+    const string Doubled = "may exist twice";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
@@ -58,6 +59,7 @@ sealed class DefinitionUpkeep(
         foreach (var guest in guests)
         {
             await PublishAsync(guest, all);
+            await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {

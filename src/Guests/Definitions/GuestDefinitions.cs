@@ -36,7 +36,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
         (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, folder));
-        Upkeep = new(disks, store, locator, sources, runs, local, folder);
+        Upkeep = new(disks, store, locator, sources, runs, local, doubles, folder);
     }
 
     public DefinitionUpkeep Upkeep { get; }

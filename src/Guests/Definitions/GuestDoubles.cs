@@ -18,6 +18,12 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         Refuse(guest.Definition, [own, .. replies.SelectMany(all => all)], marks);
     }
 
+    /// <summary>Removes a guest's marks once its doubles are gone, so that a later outage does not keep it from starting here.</summary>
+    /// <inheritdoc cref="RefuseAsync"/>
+    public Task RecheckAsync(RegisteredGuest guest) =>
+        guest.Record is { IsMoving: false, IsRollingBack: false } && IdsOf(guest.Definition).Any(marks.Has)
+            ? RefuseAsync(guest) : Task.CompletedTask;
+
     /// <param name="guest">A name or a UUID.</param>
     /// <exception cref="Refusal">Several domains have a record, so a request that names no domain could reach the wrong one.</exception>
     public async Task RequireOneRecordAsync(string guest)
@@ -57,13 +63,15 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         {
             throw SeveralRecords(portable.Name);
         }
-        var marked = RunDisks.Of(portable).Append(portable.Uuid).Where(marks.Has).ToList();
+        var marked = IdsOf(portable).Where(marks.Has).ToList();
         if (marked is not [] && replies.Contains(null))
         {
             throw Undecided(portable.Name);
         }
         marked.ForEach(marks.Remove);
     }
+
+    static IEnumerable<Guid> IdsOf(DomainXml portable) => RunDisks.Of(portable).Append(portable.Uuid);
 
     static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
         + $"Remove the outdated record with 'spm guest unregister {Shell.Word(guest)} --domain DOMAIN'.");

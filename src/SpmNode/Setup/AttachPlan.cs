@@ -92,10 +92,6 @@ sealed class AttachPlan(
             await Console.Error.WriteLineAsync($"spm: created domain {options.Uuid}");
         }
         preparation.Apply();
-        foreach (var twice in Doubles)
-        {
-            CommandContext.Doubles.Add(IdOf(twice));
-        }
         var (added, restarted) = (new HostDomain(choice.Name, File, options), Restarted);
         services.Run(HostServices.Gateway, ["enable"]);
         try
@@ -103,6 +99,11 @@ sealed class AttachPlan(
             restarted.ForEach(services.Stop);
             watchdog.Apply(services);
             Write(added);
+            // A node removes the marks that no attached domain explains.
+            foreach (var twice in Doubles)
+            {
+                CommandContext.Doubles.Add(IdOf(twice));
+            }
         }
         finally
         {
