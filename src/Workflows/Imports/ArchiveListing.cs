@@ -40,7 +40,8 @@ sealed partial class ArchiveListing(string name, string? wanted)
         {
             throw Refusal.Invalid($"{name} has several versions of '{only.Name}'. Extract the right one, and import it.");
         }
-        if (others.Find(Matches) is { } link)
+        bool IsItsFolder(Member link) => link.Target is [_, ..] && KeyOf(only.Name).StartsWith($"{link.Target}/", StringComparison.Ordinal);
+        if (others.Find(one => Matches(one) && !IsItsFolder(one)) is { } link)
         {
             throw Refusal.Invalid($"'{link.Name}' in {name} is a link, which is not followed. The archive has these files: "
                 + $"{Describe(files)}. Select one by its number with --disk.");

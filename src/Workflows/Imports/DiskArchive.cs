@@ -24,7 +24,8 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         return start.AsSpan().StartsWith(ZipMagic) || start.AsSpan(TarMagicOffset).StartsWith("ustar"u8);
     }
 
-    public async Task ExtractAsync(string target, long sizeBytes)
+    /// <returns>The disk's name in the archive.</returns>
+    public async Task<string> ExtractAsync(string target, long sizeBytes)
     {
         await using var archive = File.OpenRead(path);
         using var disk = new SparseFile(target, name, sizeBytes);
@@ -32,7 +33,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         await RandomAccess.ReadAsync(archive.SafeFileHandle, start, 0, stop);
         try
         {
-            await (ZipMagic.SequenceEqual(start) ? UnzipAsync(archive, disk) : UntarAsync(archive, disk, $"{target}.list"));
+            return await (ZipMagic.SequenceEqual(start) ? UnzipAsync(archive, disk) : UntarAsync(archive, disk, $"{target}.list"));
         }
         catch (InvalidDataException failed)
         {
@@ -41,7 +42,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         }
     }
 
-    async Task UnzipAsync(Stream archive, SparseFile disk)
+    async Task<string> UnzipAsync(Stream archive, SparseFile disk)
     {
         await using var zip = new ZipArchive(archive);
         var chosen = new ArchiveListing(name, wanted).Choose(zip.Entries.Select(MemberOf));
@@ -60,10 +61,11 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         {
             throw new InvalidDataException($"'{entry.FullName}' does not match its CRC");
         }
+        return chosen;
     }
 
     /// <remarks>Uses GNU tar, because cloud images are stored as sparse members, which .NET cannot read.</remarks>
-    async Task UntarAsync(Stream archive, SparseFile disk, string listing)
+    async Task<string> UntarAsync(Stream archive, SparseFile disk, string listing)
     {
         Task RunAsync(SparseFile output, int pass, params string[] options)
         {
@@ -78,6 +80,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         }
         var member = new ArchiveListing(name, wanted).Choose(File.ReadLines(listing).Select(MemberOf).OfType<Member>());
         await RunAsync(disk, 1, "--extract", "--to-stdout", "--no-wildcards", "--no-recursion", "--", member);
+        return member;
     }
 
     static bool IsLink(ZipArchiveEntry entry) => (entry.ExternalAttributes >> 16 & UnixTypeMask) == UnixLink;

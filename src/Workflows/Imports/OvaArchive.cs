@@ -25,8 +25,8 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
 
     public required Action<string> Warn { get; init; }
 
-    /// <returns>The format that the descriptor declares.</returns>
-    public async Task<DiskFormat> ExtractAsync(string target, long sizeBytes)
+    /// <returns>The disk as the descriptor declares it.</returns>
+    public async Task<OvfDisk> ExtractAsync(string target, long sizeBytes)
     {
         if (IsUnpacked && path != name)
         {
@@ -49,7 +49,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             var manifest = IsUnpacked ? ManifestBeside() : OfType(".mf").FirstOrDefault().Value;
             using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
             await CopyAsync(disk, manifest, extracted);
-            return disk.Format;
+            return disk;
         }
         catch (NotSupportedException)
         {

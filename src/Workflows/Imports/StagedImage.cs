@@ -15,7 +15,9 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
     : IDisposable
 {
     readonly ImageFetch fetch = new(context, typed, format, checksum, sizeBytes);
-    bool isExtracted;
+
+    /// <summary>The file that was extracted from an archive, if any.</summary>
+    (string Name, bool IsDecompressed)? member;
 
     /// <summary>False for a local file that can be read as it is.</summary>
     public bool IsNeeded => fetch.IsNeeded || format == "ova";
@@ -55,10 +57,11 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
             source.Dispose();
             throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
         }
-        if (format == "raw" && IsStillPacked() && source.Doubt is null && !await SourceHeader.IsPartitionedAsync(source.File))
+        if (declared == DiskFormat.Raw && IsStillPacked() && source.Doubt is null && !await SourceHeader.IsPartitionedAsync(source.File))
         {
             source.Dispose();
-            throw Refusal.Damaged($"{name} is named like a packed file, but it is damaged, split, or packed in a way that is not "
+            var packed = member is { Name: var inner } ? $"'{inner}' in {name}" : name;
+            throw Refusal.Damaged($"{packed} is named like a packed file, but it is damaged, split, or packed in a way that is not "
                 + "supported. Unpack it first. If it is a raw disk, give the file another name.");
         }
         WarnOf(context, source);
@@ -83,8 +86,11 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
     private static partial Regex CompressedName();
 
     /// <summary>Any bytes make a raw disk, so only the name can reveal a packed file whose signature is missing.</summary>
-    bool IsStillPacked() =>
-        !isExtracted && (ArchiveName().IsMatch(fetch.Name) || CompressedName().IsMatch(fetch.Name) && !fetch.IsDecompressed);
+    bool IsStillPacked()
+    {
+        var (name, isDecompressed) = member ?? (fetch.Name, fetch.IsDecompressed);
+        return ArchiveName().IsMatch(name) || CompressedName().IsMatch(name) && !isDecompressed;
+    }
 
     /// <returns>The disk in an archive, or else the file itself.</returns>
     async Task<(string Path, DiskFormat Format)> ExtractAsync(string file, CancellationToken stop)
@@ -99,15 +105,16 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
             context.Warn("--checksum covers only the descriptor. The disk is verified only against an .mf file beside it.");
         }
         var disk = fetch.Temporary("disk");
-        isExtracted = true;
         return (disk, await context.WithBarAsync("extracting", async progress =>
         {
             if (format == "ova")
             {
-                return await new OvaArchive(file, fetch.Name, wanted, progress, stop) { Warn = context.Warn }
+                var described = await new OvaArchive(file, fetch.Name, wanted, progress, stop) { Warn = context.Warn }
                     .ExtractAsync(disk, sizeBytes);
+                member = (described.File, described.IsCompressed);
+                return described.Format;
             }
-            await new DiskArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes);
+            member = (await new DiskArchive(file, fetch.Name, wanted, progress, stop).ExtractAsync(disk, sizeBytes), false);
             return Declared(format);
         }));
     }

@@ -157,9 +157,12 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
             : content.LastModified is { } time ? new RangeConditionHeaderValue(time) : null;
         switch (response.StatusCode)
         {
+            case HttpStatusCode.OK when position > 0 && content.ContentLength < SizeBytes:
+                // A file that is being written again begins with the same bytes.
+                throw Changed();
             case HttpStatusCode.OK:
                 await SkipReceivedAsync(stream, silence);
-                (version, SizeBytes) = (current, content.ContentLength);
+                (version, SizeBytes) = (current, content.ContentLength ?? SizeBytes);
                 return stream;
             case HttpStatusCode.PartialContent
                 when Equals(current, version) && content.ContentRange is { } range && (range.From, range.Length) == (position, SizeBytes):
@@ -183,6 +186,8 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
         }
     }
 
+    Refusal Changed() => Refusal.Conflict($"{Name} changed on the server during the download. Nothing was imported; repeat the command.");
+
     [GeneratedRegex("(?<=://).*@")]
     private static partial Regex Login();
 
@@ -199,7 +204,7 @@ sealed partial class WebDownload(Uri address, bool isVerified = false) : Forward
         }
         if (!again.GetCurrentHash().SequenceEqual(received.GetCurrentHash()))
         {
-            throw Refusal.Conflict($"{Name} changed on the server during the download. Nothing was imported; repeat the command.");
+            throw Changed();
         }
     }
 }

@@ -16,6 +16,7 @@ public sealed class ArchiveListingTests
 
     [Theory]
     [InlineData("vm/latest.raw>disk.raw vm/disk.raw", null)]
+    [InlineData("current>vm vm/disk.raw", null)]
     [InlineData("README>/usr/share/README vm/disk.raw", null)]
     [InlineData("disk.raw>/srv/disk.raw vm/disk.raw", "1")]
     public void A_link_that_leaves_no_doubt_is_ignored(string members, string? wanted) =>

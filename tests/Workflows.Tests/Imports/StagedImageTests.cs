@@ -23,6 +23,16 @@ public sealed class StagedImageTests : IDisposable
     }
 
     [Fact]
+    public async Task A_member_that_is_named_like_a_packed_file_is_not_taken_for_a_raw_disk()
+    {
+        var folder = Directory.CreateDirectory($"{root}/files").FullName;
+        await File.WriteAllTextAsync($"{folder}/disk.lzma", "Not Found\n", TestContext.Current.CancellationToken);
+        await ZipFile.CreateFromDirectoryAsync(folder, $"{root}/disk.zip", TestContext.Current.CancellationToken);
+
+        Assert.Matches("'disk.lzma' in .* is named like a packed file", await RefusalOfAsync("disk.zip"));
+    }
+
+    [Fact]
     public async Task Neither_the_README_of_an_archive_nor_a_link_is_taken_for_its_disk()
     {
         await using (var zip = new ZipArchive(File.Create($"{root}/disk.zip"), ZipArchiveMode.Create))

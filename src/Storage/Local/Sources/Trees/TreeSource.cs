@@ -23,7 +23,7 @@ sealed class TreeSource(IImageFile file, string shown, bool allowDevices, TimePr
     {
         var packed = new PackedStream(file, shown, new RisingProgress(progress));
         var packing = await Packing.OfAsync(file);
-        await using var unpacker = packing is null ? null : new PipeTool(packing.Program, packing.Package, ["-dc"], clock);
+        await using var unpacker = packing is null ? null : new PipeTool(packing.Program, packing.Package, packing.Options, clock);
         await using var tar = new PipeTool("tar", "tar", [.. unpack, "-C", path], clock, createsFiles: true);
         using var cut = stop.Register(() =>
         {
