@@ -40,11 +40,11 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     public static BackupSelection OfGuest(IReadOnlyList<DomainSurvey> domains, string name)
     {
         var disks = DisksOf(domains).FindAll(disk => disk.HasGuest(name) && disk.Top is { Role: not "template", Format: not "tree" });
-        var written = disks.FindAll(disk => disk.IsWrittenHere);
-        if (written.Exists(disk => disk.WatchedAs == name))
+        if (disks.Exists(disk => disk.IsWrittenHere && disk.WatchedAs == name))
         {
-            // The node of a local domain watches no guest.
-            return new(written.FindAll(disk => (disk.WatchedAs ?? name) == name), []);
+            // The node of a local domain watches no guest, and QEMU can open its disks without an activation.
+            var open = disks.Where(disk => disk.IsWrittenHere || LocalDomain.Is(disk.Domain.Status.Kind));
+            return new([.. open.Where(disk => (disk.WatchedAs ?? name) == name)], []);
         }
         var host = domains[0].Status.Name;
         if (disks is [])
@@ -65,18 +65,20 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
         other.Top.State == "ready" && BackedUpDisk.Of(other.Top) == BackedUpDisk.Of(disk.Top)) > 1);
 
     /// <summary>
-    /// The chosen disks whose id another domain has too, as after a lost domain has returned, unless they are clearly the one in use.
+    /// The chosen disks whose id another domain has too, as after a lost domain has returned, unless a guest runs only on this one.
     /// </summary>
     public List<(BackupDisk Disk, BackupDisk Rival)> Doubles(IReadOnlyList<DomainSurvey> domains)
     {
-        static int UseOf(BackupDisk disk) => disk.Top.ActiveOn is not [] ? 2 : Math.Sign(disk.Guests.Count);
+        // A definition proves nothing, because only the host of the restore has corrected its paths.
+        static bool Replaces(BackupDisk disk, BackupDisk other) =>
+            disk is { IsWrittenHere: true, WatchedAs: not null } && other.Top.ActiveOn is [];
 
         var tops = DisksOf(domains).Where(disk => disk.Top.State == "ready" && VolumePart.IsTop(disk.Top))
             .ToLookup(disk => disk.Top.Disk ?? disk.Top.Image);
         return
         [
             .. from disk in Chosen.Where(disk => VolumePart.IsTop(disk.Top))
-               from rival in tops[disk.Top.Disk ?? disk.Top.Image].Where(one => one.Url != disk.Url && UseOf(one) >= UseOf(disk)).Take(1)
+               from rival in tops[disk.Top.Disk ?? disk.Top.Image].Where(one => one.Url != disk.Url && !Replaces(disk, one)).Take(1)
                select (disk, rival),
         ];
     }
@@ -87,12 +89,11 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     {
         static Guid IdOf(BackupDisk disk) => Guid.TryParse(disk.Top.Disk ?? disk.Top.Image, out var id) ? id : Guid.Empty;
 
-        var marked = Chosen.FindAll(disk => marks.Has(IdOf(disk)));
         if (!isComplete)
         {
-            return marked.FindAll(disk => disk.Top.ActiveOn is []);
+            return Chosen.FindAll(disk => disk.Top.ActiveOn is [] && marks.Has(IdOf(disk)));
         }
-        marked.Select(IdOf).Where(id => DisksOf(domains).Count(disk => IdOf(disk) == id) == 1).ToList().ForEach(marks.Remove);
+        DisksOf(domains).CountBy(IdOf).Where(id => id.Value == 1 && marks.Has(id.Key)).ToList().ForEach(id => marks.Remove(id.Key));
         return [];
     }
 

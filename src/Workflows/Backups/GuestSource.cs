@@ -165,9 +165,14 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             context.Warn($"{lack}, so the guest is restored without it");
             (disk.IsCdrom ? source : disk.Element).Remove();
         }
-        else if (!disk.ReadOnly)
+        else if (image is not null)
         {
-            context.Warn($"{lack}, so it keeps its present content");
+            // The archive may come from elsewhere, so the names are the pool's.
+            string?[] ids = [image, PortableXml.IdOf(disk)?.ToString()];
+            var names = volumes.Where(one => ids.Contains(one.Volume) || one.Snapshot != true && ids.Contains(one.Disk ?? one.Image))
+                .Select(one => $"'{one.Alias ?? one.Volume}'").Distinct().DefaultIfEmpty(image);
+            context.Warn($"{lack}, so it keeps its present content: the guest can {(disk.ReadOnly ? "read" : "write to")} "
+                + $"the pool's disk {string.Join(" or ", names)}");
         }
     }
 }

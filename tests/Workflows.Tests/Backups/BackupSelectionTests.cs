@@ -117,9 +117,17 @@ public sealed class BackupSelectionTests
     [Theory]
     [InlineData(true, "returned")]
     [InlineData(false, "returned main")]
-    public void Of_two_disks_with_one_id_only_the_one_in_use_is_saved(bool hasGuest, string leftOut)
+    public void Of_two_disks_with_one_id_only_the_one_in_use_is_saved(bool isRunning, string leftOut)
     {
-        var main = Survey("main", db) with { Guests = hasGuest ? [Guest(1, "vm", db)] : [] };
+        var main = Survey("main", db) with { Guests = [Guest(1, "vm", db)] };
+        if (isRunning)
+        {
+            main = main with
+            {
+                Status = main.Status with { Active = [new(db.Volume, ReadOnly: false, "", 0, 0, 0, 0)] },
+                Watched = [new("vm", "", "watching", [new(db.Volume, "", 0, null, null, 0, null, null, [])])],
+            };
+        }
         DomainSurvey[] both = [Survey("returned", db), main];
 
         var selection = BackupSelection.OfHost(both, new([Stored(Manifest(db))]), [], Now);
@@ -157,6 +165,9 @@ public sealed class BackupSelectionTests
         var shared = Running("main", db) with { Watched = [new("vm", "", "running", [new(db.Volume, "quiet", 0, 0, 0, 0, 0, "", [])])] };
 
         Assert.Equal(["db", "data"], BackupSelection.OfGuest([shared, Running("fast", data)], "vm").Chosen.Select(disk => disk.Name));
+
+        var inactive = Running("fast", data) with { Status = shared.Status with { Kind = "btrfs", Active = [] } };
+        Assert.Equal(["db", "data"], BackupSelection.OfGuest([shared, inactive], "vm").Chosen.Select(disk => disk.Name));
     }
 
     [Theory]
