@@ -278,7 +278,6 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
                 .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
             below.RemoveWhere(activator.Exporter.IsExplicit);
-            orphans.RemoveWhere(activator.Exporter.IsExplicit);
         }
         finally
         {
