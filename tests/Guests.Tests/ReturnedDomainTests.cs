@@ -50,6 +50,26 @@ public sealed class ReturnedDomainTests : IDisposable
     }
 
     [Fact]
+    public void An_unregistered_guest_does_not_start_on_a_marked_disk_until_its_double_is_gone()
+    {
+        var plain = $"<domain><name>plain</name><uuid>{Guid.AllBitsSet}</uuid><devices>{DiskXml("vda", Disks[1])}</devices></domain>";
+        var xml = $"{site.Render(A, DomainXml.Parse(plain)).Root}";
+        DefinitionStep? query = null;
+        new Definitions.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
+
+        A.OtherDomain = step => new(Disks: (query = step).Action == DefinitionAction.Sources ? [new("vda", "", "", null)] : null);
+        Assert.Contains("is in several domains", Assert.Throws<Refusal>(() => site.Hook(A, "prepare", xml)).Message);
+        Assert.Single(site.Step(B, query!).Disks!);
+        A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => site.Hook(A, "prepare", xml)).Message);
+
+        A.OtherDomain = _ => new();
+        site.Wait(31);
+        A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
+        Assert.Null(site.Hook(A, "prepare", xml).Next);
+    }
+
+    [Fact]
     public void A_refused_start_does_not_save_the_files_of_an_interrupted_run()
     {
         site.Start(A);

@@ -61,6 +61,7 @@ sealed class DefinitionUpkeep(
             await PublishAsync(guest, all);
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
+        await doubles.RecheckAsync(DiskMap.Of(all));
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);

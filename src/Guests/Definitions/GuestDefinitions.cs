@@ -41,6 +41,8 @@ sealed class GuestDefinitions : IGuestDefinitions
 
     public DefinitionUpkeep Upkeep { get; }
 
+    public GuestDoubles Doubles => doubles;
+
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() => inventory.ListAsync();
 
     /// <summary>Queries no other domain, so that one that hangs does not delay the guests that are not registered.</summary>

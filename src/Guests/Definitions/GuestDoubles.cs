@@ -24,6 +24,35 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         guest.Record is { IsMoving: false, IsRollingBack: false } && IdsOf(guest.Definition).Any(marks.Has)
             ? RefuseAsync(guest) : Task.CompletedTask;
 
+    /// <summary>The check for any libvirt guest, whose path may lead to the outdated disk. Without a mark, it asks no domain.</summary>
+    /// <exception cref="Refusal">Another domain has the disk too, or may have it.</exception>
+    public async Task RefuseMarkedAsync(Guid disk, string? alias)
+    {
+        if (!marks.Has(disk))
+        {
+            return;
+        }
+        var devices = $"<devices><disk><source image='{disk}'/><target dev='vda'/></disk></devices>";
+        var query = new DefinitionStep(DefinitionAction.Sources, "", $"<domain><name>query</name><uuid>{disk}</uuid>{devices}</domain>");
+        var (replies, name) = (await others.AskAllAsync(query, QueryTimeout), alias ?? $"{disk}");
+        if (replies.Exists(reply => reply?.Disks is [_, ..]))
+        {
+            throw SeveralDisks($"disk '{name}'", name);
+        }
+        if (replies.Contains(null))
+        {
+            throw Undecided($"disk '{name}'");
+        }
+        marks.Remove(disk);
+    }
+
+    /// <summary>Removes the marks of this domain's disks whose doubles are gone.</summary>
+    public async Task RecheckAsync(DiskMap disks)
+    {
+        Task checks = Task.WhenAll(disks.Tops.Select(top => RefuseMarkedAsync(disks.AddressOf(top), top.Alias)));
+        await checks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    }
+
     /// <param name="guest">A name or a UUID.</param>
     /// <exception cref="Refusal">Several domains have a record, so a request that names no domain could reach the wrong one.</exception>
     public async Task RequireOneRecordAsync(string guest)
@@ -43,7 +72,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         {
             return true;
         }
-        return replies.Contains(null) && marks.Has(guest.Uuid) ? throw Undecided(guest.Name) : false;
+        return replies.Contains(null) && marks.Has(guest.Uuid) ? throw Undecided($"guest '{guest.Name}'") : false;
     }
 
     /// <param name="replies">Null stands for a domain that has not responded.</param>
@@ -56,8 +85,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         disks.Select(PortableXml.IdOf).Append(hasOtherRecord ? portable.Uuid : null).OfType<Guid>().ToList().ForEach(marks.Add);
         if (disks is [var twice, ..])
         {
-            throw Refusal.Conflict($"{twice.Target} of guest '{portable.Name}' is in several domains, {Cause}. Delete the outdated disk "
-                + $"with 'spm disk delete {Shell.Word(PortableXml.AliasOf(twice) ?? $"{PortableXml.IdOf(twice)}")} --domain DOMAIN'.");
+            throw SeveralDisks($"{twice.Target} of guest '{portable.Name}'", PortableXml.AliasOf(twice) ?? $"{PortableXml.IdOf(twice)}");
         }
         if (hasOtherRecord)
         {
@@ -66,7 +94,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         var marked = IdsOf(portable).Where(marks.Has).ToList();
         if (marked is not [] && replies.Contains(null))
         {
-            throw Undecided(portable.Name);
+            throw Undecided($"guest '{portable.Name}' or one of its disks");
         }
         marked.ForEach(marks.Remove);
     }
@@ -76,8 +104,11 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
         + $"Remove the outdated record with 'spm guest unregister {Shell.Word(guest)} --domain DOMAIN'.");
 
-    static Refusal Undecided(string guest) => Refusal.Unavailable($"guest '{guest}' or one of its disks was in several domains, and a "
-        + "domain that may have the current one does not respond. Try again when it does, or detach it if it is lost.");
+    static Refusal SeveralDisks(string subject, string disk) => Refusal.Conflict($"{subject} is in several domains, {Cause}. "
+        + $"Delete the outdated disk with 'spm disk delete {Shell.Word(disk)} --domain DOMAIN'.");
+
+    static Refusal Undecided(string subject) => Refusal.Unavailable($"{subject} was in several domains, and a domain that may have the "
+        + "current one does not respond. Try again when it does, or detach it if it is lost.");
 
     static bool IsRecord(DefinitionStepReply? reply) => reply?.Guest is { } guest && new GuestLocation(guest, null, null).IsValid;
 

@@ -44,6 +44,10 @@ sealed partial class LibvirtGuests
             throw Refusal.Conflict($"{string.Join(" and ", twice.Select(disk => disk.Xml.Target))} of domain '{domain.Name}' are the same "
                 + "disk. Remove one of them with 'virsh detach-disk'.");
         }
+        foreach (var top in found.Where(disk => !incoming && !disk.Xml.ReadOnly).Select(disk => DomainDisks.Verify(domain, disk, all)[0]))
+        {
+            await definitions.Doubles.RefuseMarkedAsync(DiskMap.Of(all).AddressOf(top), top.Alias);
+        }
         saved.Begin(domain);
         var next = DefinitionAction.Begin;
         foreach (var disk in found)

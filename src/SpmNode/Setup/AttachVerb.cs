@@ -36,7 +36,7 @@ static class AttachVerb
             {
                 var names = plan.Doubles.Select(one => one.Guest is null ? $"disk '{one.Alias ?? one.Volume}'" : $"guest {one.Guest}");
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: an attached domain also has {string.Join(", ", names)}. "
-                    + "Registered guests that are affected will not start until you remove the outdated disks and guests."));
+                    + "The affected libvirt guests will not start until you remove the outdated disks and guests."));
             }
             var done = parsed.GetValue(yes) || !asJson && Output.Confirm();
             var steps = done ? await plan.RunAsync() : [];
