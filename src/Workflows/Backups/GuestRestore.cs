@@ -83,7 +83,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
                 var volume = Staged(disk, target.Volumes) ?? await ImportAsync(target, disk);
                 restored[disk.Target] = volume with { Alias = AliasOf(disk) };
             }
-            var data = source.Connect(definition, restored, Volumes, isCopy: copyName is not null);
+            var data = await source.ConnectAsync(definition, restored, domains, isCopy: copyName is not null);
             return (await node.StepAsync(new(DefinitionAction.Restore, name, Data: data))).Guest!;
         }
         catch (Refusal full) when (full.Code == RefusalCode.NoSpace)

@@ -198,7 +198,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             }
         }
         List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
-        var data = source.Connect(archive.Definition, restored, volumes, isCopy: false);
+        var data = await source.ConnectAsync(archive.Definition, restored, domains, isCopy: false);
         var after = (await node.StepAsync(new(DefinitionAction.EndRollback, uuid, Data: data))).Guest!;
         foreach (var id in before.Disks.Except(after.Disks))
         {

@@ -90,30 +90,29 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 
     /// <summary>The archive with a definition that names the restored disks.</summary>
     /// <param name="restored">The restored disks, by target.</param>
-    /// <param name="volumes">The volumes of the host's domains.</param>
     /// <param name="isCopy">The guest is restored beside its original.</param>
-    public byte[] Connect(DomainXml definition, Dictionary<string, VolumeReply> restored, List<VolumeReply> volumes, bool isCopy)
+    public async Task<byte[]> ConnectAsync(
+        DomainXml definition, Dictionary<string, VolumeReply> restored, IReadOnlyList<RestoreTarget> domains, bool isCopy)
     {
-        var connected = PortableXml.Edit(definition, copy =>
+        var unsaved = new UnsavedDisks(context, domains, archive.Definition, isCopy);
+        var copy = DomainXml.Parse($"{definition.Root}");
+        foreach (var disk in copy.Disks)
         {
-            foreach (var disk in copy.Disks.ToList())
+            if (disk.Element.Element("source") is not { } source)
             {
-                if (disk.Element.Element("source") is not { } source)
-                {
-                    continue;
-                }
-                if (restored.TryGetValue(disk.Target, out var volume))
-                {
-                    source.ReplaceAttributes(new XAttribute("image", volume.Image));
-                    source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
-                }
-                else
-                {
-                    KeepOrRemove(disk, source, volumes, isCopy);
-                }
+                continue;
             }
-        });
-        return (archive with { Definition = connected }).Format();
+            if (restored.TryGetValue(disk.Target, out var volume))
+            {
+                source.ReplaceAttributes(new XAttribute("image", volume.Image));
+                source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
+            }
+            else if (!await unsaved.KeepAsync(disk))
+            {
+                (disk.IsCdrom ? source : disk.Element).Remove();
+            }
+        }
+        return (archive with { Definition = copy }).Format();
     }
 
     public async Task DefineAsync(NodeClient node, DefinitionReply guest)
@@ -140,39 +139,5 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         var times = string.Join(", ", backups.Select(one => $"{one.Key} at {one.Value.Taken:yyyy-MM-dd HH:mm:ss} UTC"));
         var isPerDomain = backups.Values.GroupBy(backup => backup.Domain).All(same => same.DistinctBy(one => one.Taken).Count() == 1);
         context.Warn($"the disks were backed up at different times: {times}{(isPerDomain ? ". They are consistent only per domain" : "")}");
-    }
-
-    static bool Exists(DomainDisk disk, string? image, List<VolumeReply> volumes)
-    {
-        if (image is not null)
-        {
-            return volumes.Exists(one => one.Image == image || one.Volume == image);
-        }
-        return disk.ReadOnly && (disk.Layers[0].Type is not ("file" or "block") || Path.Exists(disk.Layers[0].Path));
-    }
-
-    /// <summary>A disk without a backup stays if it still exists, unless a copy would share it with the original for writing.</summary>
-    void KeepOrRemove(DomainDisk disk, XElement source, List<VolumeReply> volumes, bool isCopy)
-    {
-        var image = PortableXml.ImageOf(disk)?.ToString();
-        if (image is null && disk.Layers is [])
-        {
-            return;
-        }
-        var lack = $"{disk.Target} ({PortableXml.AliasOf(disk) ?? image ?? disk.Layers[0].Path}) is not in the backup";
-        if (!Exists(disk, image, volumes) || isCopy && !disk.ReadOnly)
-        {
-            context.Warn($"{lack}, so the guest is restored without it");
-            (disk.IsCdrom ? source : disk.Element).Remove();
-        }
-        else if (image is not null)
-        {
-            // The archive may come from elsewhere, so the names are the pool's.
-            string?[] ids = [image, PortableXml.IdOf(disk)?.ToString()];
-            var names = volumes.Where(one => ids.Contains(one.Volume) || one.Snapshot != true && ids.Contains(one.Disk ?? one.Image))
-                .Select(one => $"'{one.Alias ?? one.Volume}'").Distinct().DefaultIfEmpty(image);
-            context.Warn($"{lack}, so it keeps its present content: the guest can {(disk.ReadOnly ? "read" : "write to")} "
-                + $"the pool's disk {string.Join(" or ", names)}");
-        }
     }
 }
