@@ -12,6 +12,7 @@ public sealed class HostReferenceTests
     [InlineData("<devices><hostdev type='pci'><source><address bus='3'/></source></hostdev></devices>", "<hostdev> with pci 3")]
     [InlineData("<devices><emulator>/usr/bin/qemu-system-/../sh</emulator></devices>", "/../sh in <emulator>")]
     [InlineData("<os><nvram template='/srv/secret'>/srv/vars</nvram></os>", "/srv/secret in <nvram>")]
+    [InlineData("<os><loader type='pflash'>/usr/share/OVMF/CODE.fd</loader></os>", "CODE.fd in <loader>")]
     [InlineData("<os><kernel>/boot/vmlinuz</kernel></os>", "/boot/vmlinuz in <kernel>")]
     [InlineData("<seclabel type='static' model='dac'><label>root:root</label></seclabel>", "<seclabel> with static dac")]
     [InlineData("<q:commandline xmlns:q='http://libvirt.org/schemas/domain/qemu/1.0'><q:arg value='-s'/></q:commandline>", "line> with -s")]
@@ -37,6 +38,22 @@ public sealed class HostReferenceTests
         Assert.Contains(part, Assert.Single(FirmwareFiles.Unlocated(domain)));
         Assert.Contains(part, Assert.Single(FirmwareFiles.UseDefaults(domain)));
         Assert.Empty(FirmwareFiles.Unlocated(domain));
+    }
+
+    [Theory]
+    [InlineData(79, 0, false)]
+    [InlineData(79, 4, true)] // A data file.
+    [InlineData(14, 2, true)] // A backing file.
+    public void H17_an_archived_NVRAM_cannot_name_another_file(int offset, byte value, bool isRefused)
+    {
+        // From 'qemu-img create -f qcow2 FILE 528K'.
+        const string Header = "514649fb000000030000000000000000000000000000001000000000000840000000000000000001000000000003000000000000"
+            + "000100000000000100000000000000000000000000000000000000000000000000000000000000000000000000000004000000700000000000000000";
+        byte[] nvram = [.. Convert.FromHexString(Header), .. new byte[4096]];
+        nvram[offset] = value;
+        var archive = new GuestArchive(Domain("<os><nvram format='qcow2'/></os>"), new FirmwareState([new("nvram", nvram)]));
+
+        Assert.Equal(isRefused, Record.Exception(() => DefinitionGate.FromArchive(archive, new())) is Refusal);
     }
 
     static DomainXml Domain(string xml) => DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid>{xml}</domain>");

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Xml.Linq;
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -37,6 +38,12 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
             PortableXml.Clean(copy);
             notes.Warnings.AddRange(FirmwareFiles.UseDefaults(copy));
         });
+        if (FirmwareFiles.FormatOf(portable) == "qcow2" && archive.Firmware.Files.TryGetValue(FirmwareState.Nvram, out var nvram)
+            && !IsSelfContained(nvram))
+        {
+            throw Refusal.Damaged($"the NVRAM of guest '{portable.Name}' in the backup is not a qcow2 image, or refers to another file. "
+                + "Select another backup with --checkpoint.");
+        }
         notes.Warnings.AddRange(HostReferences.Of(portable));
         if (PortabilityCheck.ProblemOf(portable) is { } problem)
         {
@@ -100,5 +107,18 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         var origins = FirmwareState.Parts.Where(part => FirmwareOrigin.Of(before, part) is not null)
             .ToImmutableDictionary(part => part, part => FirmwareOrigin.Of(before, part)!.With(FirmwareOrigin.Of(portable, part)));
         return next with { Origin = origins, RunDisks = before.IsRunning ? await runDisks.OfAsync(before) : null };
+    }
+
+    /// <summary>H17: QEMU would give the guest the file that the image names.</summary>
+    static bool IsSelfContained(byte[] qcow2)
+    {
+        try
+        {
+            return Qcow2HeaderParser.Parse(qcow2) is { HasDataFile: false, BackingNameOffset: 0 };
+        }
+        catch (Qcow2Refused)
+        {
+            return false;
+        }
     }
 }

@@ -60,10 +60,13 @@ static class HostReferences
     static bool IsHarmless(XElement element, string path) => !path.Contains("..", StringComparison.Ordinal) && element.Name.LocalName switch
     {
         "emulator" => Emulators.Any(start => path.StartsWith(start, StringComparison.Ordinal)),
-        "loader" or "nvram" => path.StartsWith("/usr/share/", StringComparison.Ordinal) && (string?)element.Attribute("readonly") != "no",
+        "loader" or "nvram" => path.StartsWith("/usr/share/", StringComparison.Ordinal) && !IsWritable(element),
         "backend" => path is "/dev/urandom" or "/dev/random",
         _ => false,
     };
+
+    static bool IsWritable(XElement firmware) =>
+        (string?)firmware.Attribute("readonly") is { } readOnly ? readOnly == "no" : (string?)firmware.Attribute("type") == "pflash";
 
     static XElement OwnerOf(XElement element) => element.AncestorsAndSelf().FirstOrDefault(one => one.Parent?.Name == "devices") ?? element;
 
