@@ -93,6 +93,23 @@ public sealed class DeactivationTests
     }
 
     [Fact]
+    public async Task A_snapshot_below_an_active_disk_is_deactivated_only_after_its_own_readers_have_left()
+    {
+        var (host, parent, top) = await ChainAsync();
+        var chains = host.Volumes().Chains;
+        await chains.ActivateAsync($"{top}", readOnly: false);
+        await chains.ActivateAsync($"{parent}", readOnly: true);
+        host.Programs.Add("process 1 (guest)");
+        host.Outlived[$"{parent}"] = ["process 2 (reader)"];
+
+        Assert.Contains("by process 2 (reader).", (await Assert.ThrowsAsync<Refusal>(() => chains.DeactivateAsync(parent, null))).Message);
+
+        host.Outlived.Clear();
+        await chains.DeactivateAsync(parent, null);
+        Assert.Equal([top], await chains.DisksAsync());
+    }
+
+    [Fact]
     public async Task R10_a_volume_does_not_return_to_its_guest_with_a_shorter_chain()
     {
         var (host, _, top) = await ChainAsync();

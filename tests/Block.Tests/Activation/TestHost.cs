@@ -133,7 +133,7 @@ sealed class TestHost : IVolumeServer, IClusterTransport
     {
         public string SocketPath => path;
 
-        public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult<IReadOnlyList<string>>([.. host.Programs]);
+        public Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) => Task.FromResult(host.FormerUsers(path));
 
         public void ForgetUsers() => host.Programs.Clear();
 

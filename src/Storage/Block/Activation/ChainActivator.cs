@@ -119,9 +119,14 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             var chains = ActiveChains(view);
             if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
             {
-                if (activator.Find(volume) is { ReadOnly: true } && below.Add(volume))
+                if (activator.Find(volume) is { ReadOnly: true } parent && !below.Contains(volume))
                 {
+                    if (!force && await DirectReadersAsync(parent, chains) is [_, ..] readers)
+                    {
+                        throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, readers));
+                    }
                     // The volume was also activated explicitly. Drop that activation, and keep it active as a backing volume.
+                    below.Add(volume);
                     activator.Exporter.SetExplicit(volume, false);
                     return;
                 }
@@ -230,6 +235,18 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                 served?.DenyWriting(writersOnly: false);
             }
         }
+    }
+
+    /// <summary>The programs that have a parent's socket open without a volume above it. They would lose it with the last one.</summary>
+    async Task<List<string>> DirectReadersAsync(ActiveVolume parent, List<IReadOnlyList<VolumeInfo>> chains)
+    {
+        // The users of a mapped device are not known.
+        List<string> readers = parent.Export.OutlivesNode ? [] : [.. await parent.Served.UsersAsync(TimeSpan.Zero)];
+        foreach (var child in chains.Where(chain => chain[0].Parent == parent.Volume).Select(chain => activator.Find(chain[0].Uuid)))
+        {
+            readers = child is { Export.OutlivesNode: false } ? [.. readers.Except(await child.Served.UsersAsync(TimeSpan.Zero))] : [];
+        }
+        return readers;
     }
 
     string InUseMessage(Guid volume, string? alias, IReadOnlyList<string> programs)
