@@ -56,13 +56,13 @@ static class DiskDeleteVerb
             throw Refusal.Conflict($"disk '{disk.Name}' is in use by guest '{running}'. Stop that guest, or detach the disk from it.");
         }
         var names = string.Join(", ", SnapshotsOf(disk).Select(it => $"'{it.Name}'"));
-        var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}, unless another disk needs them";
+        var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}; a snapshot that another disk needs is kept";
         CommandContext.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
         if (disk.Snapshots.FirstOrDefault(one => one.Part == VolumePart.NamedParent) is { } parent)
         {
             CommandContext.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
         }
-        var effect = otherDomain is null ? "and will not start without it" : $"of which domain '{otherDomain}' has another version";
+        var effect = otherDomain is null ? "and that definition will not start without it" : $"of which domain '{otherDomain}' has another version";
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
             CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, {effect}");
