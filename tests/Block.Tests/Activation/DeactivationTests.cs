@@ -103,10 +103,46 @@ public sealed class DeactivationTests
         host.Outlived[$"{parent}"] = ["process 2 (reader)"];
 
         Assert.Contains("by process 2 (reader).", (await Assert.ThrowsAsync<Refusal>(() => chains.DeactivateAsync(parent, null))).Message);
+        await Assert.ThrowsAsync<Refusal>(() => chains.DeactivateAsync(parent, null, force: true));
 
         host.Outlived.Clear();
         await chains.DeactivateAsync(parent, null);
         Assert.Equal([top], await chains.DisksAsync());
+    }
+
+    [Fact]
+    public async Task A_snapshot_that_is_idle_across_a_restart_stays_active_when_its_disk_comes_and_goes()
+    {
+        var (host, parent, top) = await ChainAsync();
+        var (before, after) = (host.Volumes().Chains, host.Volumes().Chains);
+        await before.ActivateAsync($"{parent}", readOnly: true);
+
+        await after.RestoredAsync();
+        await after.ActivateAsync($"{top}", readOnly: false);
+        await after.DeactivateAsync(top, null);
+
+        Assert.Equal([parent], await after.DisksAsync());
+    }
+
+    [Fact]
+    public async Task The_lower_layers_forget_the_readers_of_a_snapshot_that_stays_active_as_a_parent()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        Guid[] layers = [await term.CreateAsync(), Guid.NewGuid(), Guid.NewGuid()];
+        foreach (var (parent, child) in layers.Zip(layers[1..]))
+        {
+            await term.Creation.CreateAsync(TestTerm.Request(child, bytes: 0) with { Parent = $"{parent}" });
+            term.Lun.Poke(MovePools.OffsetOf(term, child), MarkingImager.Mark);
+        }
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        var chains = host.Volumes().Chains;
+        await chains.ActivateAsync($"{layers[2]}", readOnly: false);
+        await chains.ActivateAsync($"{layers[1]}", readOnly: true);
+        host.Outlived[$"{layers[0]}"] = ["process 2 (reader)"];
+
+        await chains.DeactivateAsync(layers[1], null);
+
+        Assert.Empty(host.Outlived);
     }
 
     [Fact]

@@ -137,6 +137,8 @@ sealed class TestHost : IVolumeServer, IClusterTransport
 
         public void ForgetUsers() => host.Programs.Clear();
 
+        public void ForgetUsersOf(IServedVolume top, bool isClosing) => host.Outlived.Remove(Path.GetFileNameWithoutExtension(path));
+
         public void DenyWriting(bool writersOnly) => host.Denied.Add((Path.GetFileNameWithoutExtension(path), writersOnly));
 
         public ValueTask DisposeAsync()

@@ -15,8 +15,11 @@ public sealed class OrphanedParentTests
         var node = await NodeCluster.LeaderAsync(await cluster.StartAsync([1]));
         var parent = await NodeCluster.CreateVolumeAsync(node);
         await node.Client.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "db", Parent: $"{parent}"));
-        Assert.Equal(0, (await cluster.SpmAsync("volume", "activate", $"{parent}", "--read-only", "--url", node.Url)).ExitCode);
+        var activated = await cluster.SpmAsync("volume", "activate", $"{parent}", "--read-only", "--print", "path", "--url", node.Url);
+        Assert.Equal(0, activated.ExitCode);
         await node.KillAsync();
+        // A layer that is activated for a disk has no such mark.
+        File.Delete($"{activated.Output.Trim()}.explicit");
         node = await NodeCluster.LeaderAsync([await node.RestartAsync()]);
         Assert.Single((await node.Client.StatusAsync()).Active);
 

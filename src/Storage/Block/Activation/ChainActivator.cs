@@ -121,13 +121,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             {
                 if (activator.Find(volume) is { ReadOnly: true } parent && !below.Contains(volume))
                 {
-                    if (!force && await DirectReadersAsync(parent, chains) is [_, ..] readers)
-                    {
-                        throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, readers));
-                    }
-                    // The volume was also activated explicitly. Drop that activation, and keep it active as a backing volume.
-                    below.Add(volume);
-                    activator.Exporter.SetExplicit(volume, false);
+                    await KeepAsParentAsync(parent, chains, user[0]);
                     return;
                 }
                 throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
@@ -237,6 +231,19 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         }
     }
 
+    /// <summary>Drops the explicit activation of a backing volume. Its socket stays open, so not even force removes a reader.</summary>
+    async Task KeepAsParentAsync(ActiveVolume parent, List<IReadOnlyList<VolumeInfo>> chains, VolumeInfo above)
+    {
+        if (await DirectReadersAsync(parent, chains) is [_, ..] readers)
+        {
+            throw Refusal.Conflict($"volume {parent.Volume} is in use on this host by {string.Join(", ", readers)}. Stop that first: it "
+                + $"cannot be disconnected while '{above.Alias ?? above.Name}' is active here.");
+        }
+        below.Add(parent.Volume);
+        activator.Exporter.SetExplicit(parent.Volume, false);
+        DenyStrangers(parent, chains.Find(chain => chain[0].Uuid == parent.Volume)?.Skip(1) ?? [], closing: []);
+    }
+
     /// <summary>The programs that have a parent's socket open without a volume above it. They would lose it with the last one.</summary>
     async Task<List<string>> DirectReadersAsync(ActiveVolume parent, List<IReadOnlyList<VolumeInfo>> chains)
     {
@@ -295,6 +302,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
                 .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
             below.RemoveWhere(activator.Exporter.IsExplicit);
+            orphans.RemoveWhere(activator.Exporter.IsExplicit);
         }
         finally
         {
