@@ -35,6 +35,9 @@ public sealed record DefinedGuestReply(string Guest, string Host)
 
     /// <summary><c>defined</c>, <c>running</c>, <c>saved</c>, or <c>registered</c> if no libvirt has the guest.</summary>
     public string? State { get; init; }
+
+    /// <summary>The UUIDs of the disk's snapshots that the guest has as drives of their own; null for none.</summary>
+    public IReadOnlyList<string>? Snapshots { get; init; }
 }
 
 /// <summary>An operation that any node accepts, whether the disks are in use or not.</summary>

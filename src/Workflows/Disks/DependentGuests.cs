@@ -29,6 +29,8 @@ static class DependentGuests
                 new DefinedGuestReply(user.Name, user.Libvirt is null ? user.Host ?? self : self)
                 {
                     State = user.Libvirt ?? DefinedGuestReply.Registered,
+                    Snapshots = disk.Snapshots.Select(one => one.Volume).Where(one => user.Disks.Any(used => used.Volume == one))
+                        .ToList() is [_, ..] read ? read : null,
                 }),
         ];
     }
@@ -57,6 +59,26 @@ static class DependentGuests
             throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
                 + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
                 + $"'virsh managedsave-remove {Shell.Word(guest)}'.");
+        }
+    }
+
+    /// <summary>A merge writes newer data into the snapshot's volume, and a definition names only that volume.</summary>
+    public static async Task RefuseSnapshotReadersAsync(ConnectNode connect, string url, string disk, string snapshot)
+    {
+        // The deletion itself reports an unknown disk, or a node that does not answer.
+        var answer = await DomainQuery.AskOneAsync(
+            connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, UsersTimeout);
+        if (answer.Value?.FindAll(one => one.Snapshots is not null) is not [_, ..] readers)
+        {
+            return;
+        }
+        await using var client = connect(url);
+        var volume = (await client.AskAsync(new ListSnapshotsRequest(disk))).Snapshots
+            .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
+        if (readers.Find(one => one.Snapshots!.Contains(volume)) is var (guest, host))
+        {
+            throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with snapshot '{snapshot}', and would read other data "
+                + $"after its deletion. Run 'spm guest detach {Shell.Word(guest)} {volume}' there first.");
         }
     }
 

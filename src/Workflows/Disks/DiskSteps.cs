@@ -16,9 +16,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         CreateDiskRequest asked => CreateAsync(asked),
         ResizeDiskRequest asked => ResizeAsync(asked),
         SnapshotDiskRequest asked => SnapshotAsync(asked with { Name = SnapshotList.Checked(asked.Name, "snapshot") }),
-        DeleteSnapshotRequest asked => ChooseAsync(
-            asked.Disk, asked.Request!, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
-            () => asked.Pull ? throw VolumeMerge.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot)),
+        DeleteSnapshotRequest asked => DeleteSnapshotAsync(asked),
         RevertDiskRequest asked => AskSpmAsync(new VolumeChange.Revert(asked.Snapshot) { Volume = asked.Disk, Request = asked.Request }),
         ProtectDiskRequest asked => ProtectAsync(asked),
         DeleteDiskRequest asked => DeleteAsync(asked),
@@ -78,6 +76,18 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         }
         var live = new GuestWork.Snapshot(asked.Name, asked.Quiesce) { Disks = [asked.Disk, .. asked.With ?? []] };
         return ChooseAsync(asked.Disk, asked.Request!, live, () => new VolumeChange.CreateSnapshot(asked.Name, asked.With));
+    }
+
+    async Task<TaskReply> DeleteSnapshotAsync(DeleteSnapshotRequest asked)
+    {
+        // A clone, compaction or drain must be able to remove its temporary snapshot.
+        if (pool is NodeClient node && !asked.Snapshot.StartsWith("spm-", StringComparison.Ordinal))
+        {
+            await DependentGuests.RefuseSnapshotReadersAsync(context.Connect, node.Address, asked.Disk, asked.Snapshot);
+        }
+        return await ChooseAsync(
+            asked.Disk, asked.Request!, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
+            () => asked.Pull ? throw VolumeMerge.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot));
     }
 
     async Task<TaskReply> ResizeAsync(ResizeDiskRequest asked)

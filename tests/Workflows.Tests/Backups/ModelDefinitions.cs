@@ -54,7 +54,8 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
     {
         string? VolumeOf(string id) => tops.TryGetValue(id, out var found) && found.Node == node ? found.Top.Volume : null;
 
-        return new(guest.Name, guest.Uuid, [.. guest.Disks.Select(disk => new UsedDiskReply(disk.Key, false, VolumeOf(disk.Value)))])
+        var written = guest.Disks.Select(disk => new UsedDiskReply(disk.Key, false, VolumeOf(disk.Value)));
+        return new(guest.Name, guest.Uuid, [.. written, .. guest.Snapshots.Select(volume => new UsedDiskReply("sr", true, volume))])
         {
             IsRegistered = guest.IsRegistered,
             Libvirt = !guest.IsRegistered && guest.IsDefined ? GuestUserReply.Defined : null,

@@ -13,6 +13,9 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>The disks' ids, by target.</summary>
     public SortedDictionary<string, string> Disks { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The UUIDs of the snapshots that it reads.</summary>
+    public List<string> Snapshots { get; } = [];
+
     /// <summary>The XML of the devices that are not disks of the pool.</summary>
     public string OtherDevices { get; set; } = "";
 
