@@ -93,7 +93,8 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             await using var node = context.Connect(target.Url!);
             await node.FollowMoveAsync(new MovedDiskRequest(restored.Volume));
-            context.Note("the disk has a new path, so an unregistered guest on another host needs 'spm guest attach' there");
+            context.Note("the disk has a new path, so an unregistered guest on another host needs 'spm guest attach' there, after "
+                + "'virsh detach-disk --config' for the old one");
         }
         catch (Refusal failed)
         {

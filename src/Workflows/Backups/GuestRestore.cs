@@ -112,8 +112,9 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         }
         foreach (var survivor in Volumes.Where(one => copyName is null && VolumePart.IsTop(one) && IsOriginal(one)))
         {
-            context.Warn($"the original's disk '{survivor.Alias ?? survivor.Volume}' still exists, and may be newer than the backup. To "
-                + "use it, exchange the restored disk for it with 'spm guest detach' and 'spm guest attach'.");
+            context.Warn($"the original's disk '{survivor.Alias ?? survivor.Volume}' still exists, and may be newer than the backup. If "
+                + "no other guest has it, you can exchange a restored disk for it with 'spm guest detach' and 'spm guest attach', which "
+                + "reset the device's bus, serial and boot order.");
         }
     }
 

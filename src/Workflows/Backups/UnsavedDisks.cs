@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Workflows.Disks;
@@ -24,9 +25,9 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         // The archive may come from elsewhere, so the name is the pool's.
         var volume = Find(disk, home.Volumes)!;
         var called = $"the pool's disk '{volume.Alias ?? volume.Volume}'";
-        if (await OwnerAsync(home, volume, disk.ReadOnly) is { } owner)
+        if (await ObjectionAsync(disk, home, volume) is { } objection)
         {
-            return LeaveOut($"{lack}, and {called} belongs to guest '{owner}'");
+            return LeaveOut($"{lack}, and {called} {objection}");
         }
         context.Warn($"{lack}, so it keeps its present content: the guest can {(disk.ReadOnly ? "read" : "write to")} {called}");
         return true;
@@ -47,25 +48,33 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         return false;
     }
 
-    /// <returns>Another guest that has the disk now, unless both only read it, or this guest still has it too.</returns>
-    async Task<string?> OwnerAsync(RestoreTarget home, VolumeReply volume, bool isReadOnly)
+    /// <returns>Why the guest cannot have the volume; null if no other guest has it, or all only read it.</returns>
+    async Task<string?> ObjectionAsync(DomainDisk disk, RestoreTarget home, VolumeReply volume)
     {
+        // A start resolves the attribute 'disk' to the top above the volume that it names.
+        if (!VolumePart.IsTop(volume) && (!disk.ReadOnly || disk.Element.Elements("source").Attributes("disk").Any()))
+        {
+            return "is a snapshot or a template";
+        }
         await using var node = context.Connect(home.Url!);
-        var users = (await GuestLookup.ReadAsync(context, node, DiskSummary.Of(home.Volumes)))
-            .SelectMany(user => user.Disks.Where(used => used.Volume == volume.Volume).Select(used => (User: user, used.ReadOnly)))
-            .ToList();
-        if (users.Exists(one => one.User.Uuid == original.Uuid))
+        var users = await GuestLookup.ReadAsync(context, node, DiskSummary.Of(home.Volumes));
+        if (users.FirstOrDefault(user => (isCopy || user.Uuid != original.Uuid)
+            && user.Disks.Any(used => used.Volume == volume.Volume && !used.ReadOnly)) is { } writer)
+        {
+            return $"belongs to guest '{writer.Name}'";
+        }
+        if (disk.ReadOnly)
         {
             return null;
         }
-        var owner = users.Find(one => !one.ReadOnly).User?.Name;
-        if (owner is not null || isReadOnly || !VolumePart.IsTop(volume))
-        {
-            return owner;
-        }
         // The other hosts report their unregistered guests only by name.
-        var (everywhere, _) = await DependentGuests.InPoolAsync(context.Connect, node, volume.Volume);
-        return everywhere.Find(one => one.Guest != original.Name)?.Guest;
+        var (everywhere, silent) = await DependentGuests.InPoolAsync(context.Connect, node, volume.Volume);
+        if (everywhere.Find(one => one.Guest != original.Name) is var (guest, host))
+        {
+            return $"belongs to guest '{guest}' on '{host}'";
+        }
+        var isOwn = users.Any(user => user.Uuid == original.Uuid && user.Disks.Any(used => used.Volume == volume.Volume));
+        return silent is [] || isOwn ? null : $"may belong to a guest on {string.Join(", ", silent)}, which could not be asked";
     }
 
     static VolumeReply? Find(DomainDisk disk, IReadOnlyList<VolumeReply> volumes)
