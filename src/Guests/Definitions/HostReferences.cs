@@ -9,7 +9,7 @@ static class HostReferences
     static readonly XName[] Descriptions = ["name", "title", "description", "metadata", "resource"];
 
     static readonly XName[] PathAttributes = ["path", "file", "dir", "socket", "template", "evdev"];
-    static readonly XName[] PathElements = ["emulator", "loader", "kernel", "initrd", "dtb", "shim", "table"];
+    static readonly XName[] PathElements = ["emulator", "loader", "kernel", "initrd", "dtb", "shim", "table", "path"];
 
     static readonly string[] Emulators = ["/usr/bin/qemu-system-", "/usr/bin/kvm", "/usr/libexec/qemu-kvm"];
 
@@ -29,7 +29,7 @@ static class HostReferences
         // A restore removes these locations.
         var hasOwnLocation = element.Name == "nvram" && element.Parent?.Name == "os"
             || element.Name == "backend" && element.Parent?.Name == "tpm" && (string?)element.Attribute("type") == "emulator";
-        var paths = element.Attributes().Where(one => PathAttributes.Contains(one.Name) || one.Value.StartsWith('/'))
+        var paths = element.Attributes().Where(one => PathAttributes.Contains(one.Name) || one.Value.StartsWith('/') || IsDevice(one))
             .Where(one => one.Name != "alias").Select(one => one.Value).ToList();
         var text = element.HasElements || hasOwnLocation ? "" : element.Value.Trim();
         if (text.StartsWith('/') || text.Length > 0 && PathElements.Contains(element.Name))
@@ -46,12 +46,14 @@ static class HostReferences
         return element.Name.Namespace != XNamespace.None || element.Name.LocalName switch
         {
             "hostdev" or "filesystem" or "shmem" => true,
-            "interface" => type is "hostdev" or "vdpa",
+            "interface" => type is not ("bridge" or "network" or "direct" or "user" or "ethernet" or "null"),
             "backend" or "input" => type == "passthrough",
             "smartcard" => (string?)element.Attribute("mode") != "passthrough",
             "seclabel" => type == "static" || type == "none" && element.Parent?.Parent is null,
-            "source" when element.Parent?.Name == "disk" => element.Attribute("image") is null && element.Attribute("file") is null
-                && element.Attribute("dev") is null && (element.HasElements || element.Attribute("pool") is not null),
+            // libvirt goes by the type, and ignores the attributes of other types.
+            "source" when element.Parent is { Name.LocalName: "disk" or "backingStore" or "dataStore" } owner =>
+                (string?)owner.Attribute("type") is not (null or "file" or "block")
+                && !(owner.Name == "disk" && Guid.TryParse((string?)element.Attribute("image"), out _)),
             _ => type is "tcp" or "udp",
         };
     }
@@ -64,6 +66,9 @@ static class HostReferences
         "backend" => path is "/dev/urandom" or "/dev/random",
         _ => false,
     };
+
+    static bool IsDevice(XAttribute attribute) =>
+        attribute is { Name.LocalName: "dev", Parent: { Name.LocalName: "source" } source } && OwnerOf(source).Name == "disk";
 
     static bool IsWritable(XElement firmware) =>
         (string?)firmware.Attribute("readonly") is { } readOnly ? readOnly == "no" : (string?)firmware.Attribute("type") == "pflash";
