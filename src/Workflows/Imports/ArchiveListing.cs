@@ -12,6 +12,9 @@ sealed partial class ArchiveListing(string name, string? wanted)
     /// <summary>The same text for all spellings of a member's path.</summary>
     public static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
 
+    public static Refusal OneVolume(string archive) => Refusal.Damaged($"{archive} is one volume of a multi-volume archive. Extract all "
+        + "volumes in their order with 'tar -xM -f FIRST -f SECOND', and import the disk.");
+
     /// <exception cref="Refusal">No member is the disk, or another member could be meant too.</exception>
     public string Choose(IEnumerable<Member> listed)
     {
@@ -32,7 +35,7 @@ sealed partial class ArchiveListing(string name, string? wanted)
         // GNU tar gives this folder to the rest of a file that began in the previous volume.
         if (KeyOf(only.Name).Contains("/GNUFileParts", StringComparison.Ordinal))
         {
-            throw Refusal.Damaged($"{name} is one volume of a multi-volume archive. Extract the disk with 'tar -xM', and import it.");
+            throw OneVolume(name);
         }
         // tar stores a file that is named twice as a link to itself.
         var others = members.FindAll(one => !ReferenceEquals(one, only) && one.Target != KeyOf(only.Name));

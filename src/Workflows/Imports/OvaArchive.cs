@@ -78,6 +78,10 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 {
                     throw new NotSupportedException();
                 }
+                if (entry.EntryType == TarEntryType.MultiVolume || KeyOf(entry.Name).Contains("/GNUFileParts", StringComparison.Ordinal))
+                {
+                    throw OneVolume(name);
+                }
                 if (Path.GetFileName(entry.Name) is not ['.', '_', ..] && entry.DataStream is { } data)
                 {
                     members[KeyOf(entry.Name)] = data;

@@ -77,6 +77,14 @@ public sealed class OvaArchiveTests : IDisposable
         Assert.Contains(words, refusal?.Message ?? said);
     }
 
+    [Fact]
+    public async Task The_rest_of_a_disk_in_a_later_tar_volume_is_refused()
+    {
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => ExtractFirstDiskAsync("href='d.img'", "GNUFileParts/d.img vm.ovf"));
+
+        Assert.Contains("multi-volume", refusal.Message);
+    }
+
     /// <summary>Each disk's content is the name of its member, except that './d.img' is empty.</summary>
     async Task<string> ExtractFirstDiskAsync(string files, string members, string capacity = "", Action<string>? warn = null)
     {
