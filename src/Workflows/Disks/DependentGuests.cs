@@ -78,7 +78,7 @@ static class DependentGuests
         if (readers.Find(one => one.Snapshots!.Contains(volume)) is var (guest, host))
         {
             throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with snapshot '{snapshot}', and would read other data "
-                + $"after its deletion. Run 'spm guest detach {Shell.Word(guest)} {volume}' there first.");
+                + $"after its deletion. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(volume)}' there first.");
         }
     }
 
