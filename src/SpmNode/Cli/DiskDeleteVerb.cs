@@ -62,7 +62,8 @@ static class DiskDeleteVerb
         {
             CommandContext.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
         }
-        var effect = otherDomain is null ? "and that definition will not start without it" : $"of which domain '{otherDomain}' has another version";
+        var effect = otherDomain is null ? "and that definition will not start without it"
+            : $"of which domain '{otherDomain}' has another version";
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
             CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, {effect}");
