@@ -27,7 +27,9 @@ public sealed class GuestSourceTests
 
         var connected = GuestArchive.Read(await source.ConnectAsync(definition, [], domains, isCopy: false)).Definition;
 
-        Assert.Contains(command.Notes, note => note.Contains("vdb (scratch)") && note.Contains(warning));
+        var said = Assert.Single(command.Notes, note => note.Contains("vdb (scratch)"));
+        Assert.Contains(warning, said);
+        Assert.Contains($"the pool's disk '{(await world.TopsAsync())[other.Disks["vda"]].Top.Alias}'", said);
         Assert.Equal(isTaken ? ["vda"] : ["vda", "vdb"], connected.Disks.Select(one => one.Target));
     }
 
