@@ -12,6 +12,9 @@ sealed partial class ArchiveListing(string name, string? wanted)
     /// <summary>The same text for all spellings of a member's path.</summary>
     public static string KeyOf(string member) => $"/{string.Join('/', member.Split('/').Where(part => part is not ("" or ".")))}";
 
+    /// <summary>GNU tar gives this folder to the rest of a file that began in the previous volume.</summary>
+    public static bool IsContinuation(string member) => KeyOf(member).Contains("/GNUFileParts", StringComparison.Ordinal);
+
     public static Refusal OneVolume(string archive) => Refusal.Damaged($"{archive} is one volume of a multi-volume archive. Extract all "
         + "volumes in their order with 'tar -xM -f FIRST -f SECOND', and import the disk.");
 
@@ -32,8 +35,7 @@ sealed partial class ArchiveListing(string name, string? wanted)
         {
             throw Refusal.Invalid($"{name} has these files: {Describe(files)}. Select one with --disk.");
         }
-        // GNU tar gives this folder to the rest of a file that began in the previous volume.
-        if (KeyOf(only.Name).Contains("/GNUFileParts", StringComparison.Ordinal))
+        if (IsContinuation(only.Name))
         {
             throw OneVolume(name);
         }

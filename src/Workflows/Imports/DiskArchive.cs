@@ -2,6 +2,7 @@ using System.Globalization;
 using System.IO.Compression;
 using System.Text;
 using System.Text.RegularExpressions;
+using System.Text.Unicode;
 using OvirtSpm.Formats.Qcow2;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.Qemu;
@@ -78,7 +79,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         {
             await RunAsync(list, 0, "--list", "--verbose", "--numeric-owner", "--quoting-style=escape");
         }
-        var member = new ArchiveListing(name, wanted).Choose(File.ReadLines(listing).Select(MemberOf).OfType<Member>());
+        var member = new ArchiveListing(name, wanted).Choose(File.ReadLines(listing).Select(Readable).Select(MemberOf).OfType<Member>());
         await RunAsync(disk, 1, "--extract", "--to-stdout", "--no-wildcards", "--no-recursion", "--", member);
         return member;
     }
@@ -97,6 +98,13 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         return Member.SymbolicLink(entry.FullName, Encoding.UTF8.GetString(target, 0, length));
     }
 
+    /// <summary>tar lists all bytes outside ASCII in octal, and accepts a name in either form.</summary>
+    static string Readable(string line) => Escapes().Replace(line, found =>
+    {
+        var bytes = found.Groups["octal"].Captures.Select(one => Convert.ToByte(one.Value, 8)).ToArray();
+        return bytes is not [] && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : found.Value;
+    });
+
     static Member? MemberOf(string line)
     {
         if (ListedFile().Match(line) is { Success: true, Groups: var file })
@@ -110,6 +118,9 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         var (path, target) = (link["name"].Value, link["target"].Value);
         return line[0] == 'h' ? Member.HardLink(path, target) : Member.SymbolicLink(path, target);
     }
+
+    [GeneratedRegex(@"\\\\|(\\(?<octal>[23][0-7]{2}))+")]
+    private static partial Regex Escapes();
 
     [GeneratedRegex(@"^[-C]\S+ +\S+ +(?<size>\d{1,18}) \S+ \S+ (?<name>.+)$")]
     private static partial Regex ListedFile();

@@ -78,7 +78,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 {
                     throw new NotSupportedException();
                 }
-                if (entry.EntryType == TarEntryType.MultiVolume || KeyOf(entry.Name).Contains("/GNUFileParts", StringComparison.Ordinal))
+                if (entry.EntryType == TarEntryType.MultiVolume || IsContinuation(entry.Name))
                 {
                     throw OneVolume(name);
                 }

@@ -60,8 +60,10 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
     static DiskFormat FormatOf(XElement disk, string href) => (Value(disk, "volume-format"), FormatOf(Value(disk, "format"))) switch
     {
         ("COW", _) or (_, DiskFormat.Qcow2) => DiskFormat.Qcow2,
-        (var volume, var cited) => (volume == "RAW" ? null : cited) ?? FormatOf(Path.GetExtension(href)) ?? DiskFormat.Raw,
+        (var volume, var cited) => (volume == "RAW" ? null : cited) ?? FormatOf(ExtensionOf(href)) ?? DiskFormat.Raw,
     };
+
+    static string ExtensionOf(string href) => Path.GetExtension(href.EndsWith(".gz", StringComparison.Ordinal) ? href[..^3] : href);
 
     /// <param name="text">The address of a format's specification, or a file extension.</param>
     static DiskFormat? FormatOf(string? text)

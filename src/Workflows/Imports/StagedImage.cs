@@ -82,14 +82,14 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
     [GeneratedRegex(@"\.((zip|7z)(\.\d{3})?|z\d\d|tar(\.\w+)?|tgz|txz|tzst|tbz2?)$", RegexOptions.IgnoreCase)]
     private static partial Regex ArchiveName();
 
-    [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)([._-]?(part)?[._-]?\d+|[._-](part[._-]?)?[a-z]{2})?$", RegexOptions.IgnoreCase)]
     private static partial Regex CompressedName();
 
     /// <summary>Any bytes make a raw disk, so only the name can reveal a packed file whose signature is missing.</summary>
     bool IsStillPacked()
     {
         var (name, isDecompressed) = member ?? (fetch.Name, fetch.IsDecompressed);
-        return ArchiveName().IsMatch(name) || CompressedName().IsMatch(name) && !isDecompressed;
+        return ArchiveName().IsMatch(name) || CompressedName().IsMatch(isDecompressed ? CompressedName().Replace(name, "") : name);
     }
 
     /// <returns>The disk in an archive, or else the file itself.</returns>

@@ -9,6 +9,20 @@ public sealed class DiskArchiveTests : IDisposable
 
     public void Dispose() => Directory.Delete(root, recursive: true);
 
+    [Fact]
+    public async Task A_member_is_selected_by_a_name_outside_ASCII()
+    {
+        var archive = $"{root}/disk.tar";
+        await using (var tar = new TarWriter(File.Create(archive)))
+        {
+            await tar.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, "Größe.img") { DataStream = new MemoryStream([7]) });
+        }
+
+        await new DiskArchive(archive, archive, "Größe.img", new Progress<double>(), default).ExtractAsync($"{root}/disk", 1 << 20);
+
+        Assert.Equal([7], await File.ReadAllBytesAsync($"{root}/disk"));
+    }
+
     [Theory]
     [InlineData(TarEntryType.RegularFile, "disk.img")]
     [InlineData(TarEntryType.HardLink, "./disk.img")]
