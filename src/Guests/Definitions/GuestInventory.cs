@@ -57,19 +57,25 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
             users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, all, map))] });
         }
 
-        foreach (var (xml, last) in await RecordsAsync(all))
+        Dictionary<Guid, DomainXml> registered = [];
+        var own = await RecordsAsync(all);
+        foreach (var (at, (xml, last)) in own.Concat(await OtherRecordsAsync()).Index())
         {
-            Add(DomainXml.Parse(xml), user => user with { IsRegistered = true, IsStoredHere = true, Host = last });
-        }
-        foreach (var (xml, last) in await OtherRecordsAsync())
-        {
-            Add(DomainXml.Parse(xml), user => user with { IsRegistered = true, Host = user.Host ?? last });
+            var domain = DomainXml.Parse(xml);
+            registered.TryAdd(domain.Uuid, domain);
+            Add(domain, user => user with
+            {
+                IsRegistered = true, IsStoredHere = user.IsStoredHere || at < own.Count, Host = user.Host ?? last,
+            });
         }
         foreach (var (domain, state) in LibvirtFiles.Read(folder.Root))
         {
-            if (PortableXml.RevisionOf(domain) != DefinitionGate.ScratchRevision)
+            if (PortableXml.RevisionOf(domain) is var revision and not DefinitionGate.ScratchRevision)
             {
-                Add(domain, user => user with { Libvirt = state });
+                // H8: the pool's definition replaces an outdated one before the next start.
+                var isOutdated = state == GuestUserReply.Defined && revision is not null
+                    && registered.TryGetValue(domain.Uuid, out var current) && !PortableXml.HasRevision(current, revision);
+                Add(isOutdated ? domain with { Disks = [] } : domain, user => user with { Libvirt = state });
             }
         }
         return

@@ -14,6 +14,10 @@ static class PortableXml
 
     public static string? RevisionOf(DomainXml domain) => domain.Root.Element("metadata")?.Element(Mark)?.Value.Trim();
 
+    /// <summary>Whether a record's XML, or a file that was rendered from it, has the content of that revision.</summary>
+    public static bool HasRevision(DomainXml domain, string revision) =>
+        revision.EndsWith(RevisionOf(domain) ?? Fingerprint(domain), StringComparison.Ordinal);
+
     public static Guid? ImageOf(DomainDisk disk) =>
         Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("image"), out var image) ? image : null;
 
@@ -29,6 +33,14 @@ static class PortableXml
 
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>
         domain.Disks.Where(disk => !disk.ReadOnly && ImageOf(disk) is not null);
+
+    public static void RequireTargets(DomainXml domain)
+    {
+        if (domain.Disks.CountBy(disk => disk.Target).Any(same => same.Value > 1 || same.Key.Length == 0))
+        {
+            throw Refusal.Invalid($"each disk of domain '{domain.Name}' needs a <target dev='…'/> of its own.");
+        }
+    }
 
     public static IEnumerable<XElement> EmulatedTpms(XElement root) =>
         root.Elements("devices").Elements("tpm").Elements("backend").Where(backend => (string?)backend.Attribute("type") == "emulator");

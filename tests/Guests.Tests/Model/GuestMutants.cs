@@ -16,7 +16,7 @@ static class GuestMutants
         new("definition-not-kept", "H12: a new revision replaces the former one without a copy",
             Project, "Definitions/DefinitionGate.cs", "notes.Kept.Add(kept.Keep(before));", ""),
         new("records-overlooked", "H15: only libvirt's guests count as users of a disk",
-            Project, "Definitions/GuestInventory.cs", "in await RecordsAsync(all))", "in (await RecordsAsync(all)).Take(0))"),
+            Project, "Definitions/GuestInventory.cs", "in own.Concat(", "in own.Take(0).Concat("),
         new("libvirt-not-asked", "H16: a file is registered without libvirt's check",
             Project, "Definitions/DefinitionGate.cs", "else if (!isFromLibvirt)", "else if (isFromLibvirt)"),
         new("archive-names-nvram", "H17: an archive's NVRAM path is used",
