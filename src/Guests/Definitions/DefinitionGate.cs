@@ -33,23 +33,31 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
     public static DomainXml FromArchive(GuestArchive archive, GuestNotes notes)
     {
         PortabilityCheck.RequireName(archive.Definition.Name);
+        RequireRestorable(archive);
         var portable = PortableXml.Edit(archive.Definition, copy =>
         {
             PortableXml.Clean(copy);
             notes.Warnings.AddRange(FirmwareFiles.UseDefaults(copy));
         });
-        if (FirmwareFiles.FormatOf(portable) == "qcow2" && archive.Firmware.Files.TryGetValue(FirmwareState.Nvram, out var nvram)
-            && !IsSelfContained(nvram))
-        {
-            throw Refusal.Damaged($"the NVRAM of guest '{portable.Name}' in the backup is not a qcow2 image, or refers to another file. "
-                + "Select another backup with --checkpoint.");
-        }
         notes.Warnings.AddRange(HostReferences.Of(portable));
         if (PortabilityCheck.ProblemOf(portable) is { } problem)
         {
             notes.Warnings.Add($"guest '{portable.Name}' may not start: {problem}");
         }
         return portable;
+    }
+
+    /// <summary>A restore also calls this before it writes any disk.</summary>
+    public static void RequireRestorable(GuestArchive archive)
+    {
+        var portable = archive.Definition;
+        PortableXml.RequireTargets(portable);
+        if (FirmwareFiles.FormatOf(portable) == "qcow2" && archive.Firmware.Files.TryGetValue(FirmwareState.Nvram, out var nvram)
+            && !IsSelfContained(nvram))
+        {
+            throw Refusal.Damaged($"the NVRAM of guest '{portable.Name}' in the backup is not a qcow2 image, or refers to another file. "
+                + "Select another backup with --checkpoint.");
+        }
     }
 
     /// <summary>Has libvirt define a copy under a scratch name. Without libvirt or one of the disks, nothing is checked.</summary>

@@ -127,9 +127,10 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             return text.Length <= LongestBytes
                 && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
-                && Guid.TryParse(read.Image, out _) && Guid.TryParse(read.Disk ?? read.Image, out _)
+                && Guid.TryParse(read.Image, out var image) && Guid.TryParse(read.Disk ?? read.Image, out var disk)
                 && (read.Base is not null || read.Since is null)
-                ? read : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
+                ? read with { Image = $"{image}", Disk = read.Disk is null ? null : $"{disk}" }
+                : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");
         }
         catch (JsonException damaged)
         {

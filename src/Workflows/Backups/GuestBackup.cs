@@ -116,10 +116,12 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             {
                 entries.Add(new(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)));
             }
-            if (!request.NamesDisks && !disk.ReadOnly && (backup is null || !IsNew(backup)))
+            var isMissing = disk.ReadOnly ? backup is null && !disk.IsCdrom : backup is null || !IsNew(backup);
+            if (!request.NamesDisks && isMissing)
             {
                 var instead = backup is null ? "lacks it" : $"has it from checkpoint '{backup.Manifest.Checkpoint}'";
-                context.Warn($"{disk.Target} of guest '{definition.Name}' was not saved in this run, so the guest's backup {instead}");
+                var cause = disk.ReadOnly ? "is read-only and has no backup of its own" : "was not saved in this run";
+                context.Warn($"{disk.Target} of guest '{definition.Name}' {cause}, so the guest's backup {instead}");
             }
         }
         GuestArchives.Write(folder, archive with { Disks = entries });

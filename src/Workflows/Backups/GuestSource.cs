@@ -62,6 +62,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     /// <exception cref="Refusal">A disk cannot be restored.</exception>
     public async Task VerifyAsync()
     {
+        DefinitionGate.RequireRestorable(archive);
         if (await GuestArchives.DiskProblemAsync(stored, catalog, readsData: true, context.Stop) is { } problem)
         {
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
