@@ -49,11 +49,13 @@ public sealed class ReturnedDomainTests : IDisposable
         Assert.Equal(DefinitionReply.Running, site.Start(A).State);
     }
 
-    [Fact]
-    public void An_unregistered_guest_does_not_start_on_a_marked_disk_until_its_double_is_gone()
+    [Theory]
+    [InlineData("")]
+    [InlineData("<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><arg value='-qmp'/></commandline>")]
+    public void An_unregistered_guest_does_not_start_on_a_marked_disk_until_its_double_is_gone(string monitor)
     {
         var plain = $"<domain><name>plain</name><uuid>{Guid.AllBitsSet}</uuid><devices>{DiskXml("vda", Disks[1])}</devices></domain>";
-        var xml = $"{site.Render(A, DomainXml.Parse(plain)).Root}";
+        var xml = $"{site.Render(A, DomainXml.Parse(plain)).Root}".Replace("</domain>", $"{monitor}</domain>");
         DefinitionStep? query = null;
         new Definitions.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
 

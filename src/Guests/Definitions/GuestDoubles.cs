@@ -49,8 +49,14 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     /// <summary>Removes the marks of this domain's disks whose doubles are gone.</summary>
     public async Task RecheckAsync(DiskMap disks)
     {
-        Task checks = Task.WhenAll(disks.Tops.Select(top => RefuseMarkedAsync(disks.AddressOf(top), top.Alias)));
-        await checks.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        try
+        {
+            await Task.WhenAll(disks.Tops.Select(top => RefuseMarkedAsync(disks.AddressOf(top), top.Alias)));
+        }
+        catch (Refusal)
+        {
+            // A mark stays, and the next start reports it.
+        }
     }
 
     /// <param name="guest">A name or a UUID.</param>

@@ -28,25 +28,21 @@ sealed partial class LibvirtGuests
     /// <returns>The step that a registered guest needs next.</returns>
     async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
+        var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
         if (IsManagedByHand(domain, found))
         {
-            // This guest is activated, watched and migrated manually, so only check that its chains are current.
+            // This guest is activated, watched and migrated manually, so only check that its disks are current.
             var volumes = await host.Volumes.ReadAsync();
-            found.ToList().ForEach(disk => DomainDisks.Verify(domain, disk, volumes));
+            await VerifyAsync(domain, found, volumes, incoming);
             return definitions.MayBeRegistered(domain, volumes) ? DefinitionAction.Begin : null;
         }
-        var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
         disks.RefuseUnready(needsHostId: true);
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !incoming);
-        if (found.GroupBy(disk => DomainDisks.Verify(domain, disk, all)[0].Uuid)
-            .FirstOrDefault(same => same.Count() > 1 && same.Any(disk => !disk.Xml.ReadOnly)) is { } twice)
+        var byTop = await VerifyAsync(domain, found, all, incoming);
+        if (byTop.FirstOrDefault(same => same.Count() > 1 && same.Any(disk => !disk.Xml.ReadOnly)) is { } twice)
         {
             throw Refusal.Conflict($"{string.Join(" and ", twice.Select(disk => disk.Xml.Target))} of domain '{domain.Name}' are the same "
                 + "disk. Remove one of them with 'virsh detach-disk'.");
-        }
-        foreach (var top in found.Where(disk => !incoming && !disk.Xml.ReadOnly).Select(disk => DomainDisks.Verify(domain, disk, all)[0]))
-        {
-            await definitions.Doubles.RefuseMarkedAsync(DiskMap.Of(all).AddressOf(top), top.Alias);
         }
         saved.Begin(domain);
         var next = DefinitionAction.Begin;
@@ -57,6 +53,18 @@ sealed partial class LibvirtGuests
         migrating.TryRemove(domain.Uuid, out _);
         Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
         return definitions.MayBeRegistered(domain, all) ? next : null;
+    }
+
+    /// <returns>The domain's disks by their top volumes.</returns>
+    async Task<ILookup<VolumeInfo, PoolDisk>> VerifyAsync(
+        DomainXml domain, IReadOnlyList<PoolDisk> found, IReadOnlyList<VolumeInfo> all, bool incoming)
+    {
+        var (byTop, map) = (found.ToLookup(disk => DomainDisks.Verify(domain, disk, all)[0]), DiskMap.Of(all));
+        foreach (var top in byTop.Where(_ => !incoming).Select(same => same.Key))
+        {
+            await definitions.Doubles.RefuseMarkedAsync(map.AddressOf(top), top.Alias);
+        }
+        return byTop;
     }
 
     async Task<Attachment> AttachAsync(DomainXml domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all, bool incoming)
