@@ -12,8 +12,8 @@ sealed class MonitoredGuest
     const int LatenciesKept = 4096;
 
     const string NoDiskHere =
-        "this node serves none of the disks that it writes to, so none is extended; watch it from the node on its own host, "
-        + "or activate them here again";
+        "this node serves none of the disks that it writes to, so none is extended; unless it only reads, "
+        + "watch it from the node on its own host, or activate them here again";
 
     readonly CancellationTokenSource stop = new();
     readonly Dictionary<VolumeKey, (long Extends, List<double> Milliseconds)> history = [];

@@ -72,10 +72,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     public async Task<Dictionary<string, (DiskSourceReply Source, string? Node)>> ResolveAsync(
         DomainXml domain, IReadOnlyList<VolumeInfo>? all = null, bool withWriters = false)
     {
-        if (domain.Disks.CountBy(disk => disk.Target).Any(same => same.Value > 1 || same.Key.Length == 0))
-        {
-            throw Refusal.Invalid($"each disk of domain '{domain.Name}' needs a <target dev='…'/> of its own.");
-        }
+        PortableXml.RequireTargets(domain);
         var found = (await OwnAsync(domain, withWriters, all)).ToDictionary(one => one.Target, one => (one, (string?)null));
         bool IsComplete() => domain.Disks.Where(MayBeInPool).All(disk => found.ContainsKey(disk.Target));
         if (!IsComplete())
@@ -142,7 +139,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         }
         if (source.Attribute("branch") is null && disks.FindAddress(image) is { } found)
         {
-            return found;
+            return SourceLabel.NamesOtherSnapshot(disk, image, found) ? null : found;
         }
         return disks.TopsIn(image).Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
     }

@@ -65,10 +65,14 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
             var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
             if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
             {
+                if (disk.Xml.ReadOnly)
+                {
+                    return ReadOnlySourceOf(disk, isDisk ? id : null, volume, disks);
+                }
                 // Release 1.1.0 put the top's UUID into the path of a disk that had a branch. A snapshot's own path contains '@'.
                 var followsDisk = !isDisk || disks.PartOf(volume) == DiskPart.Snapshot
                     && !Path.GetFileName(disk.Layers.First().Path).Contains('@', StringComparison.Ordinal);
-                return followsDisk && !disk.Xml.ReadOnly ? disks.TopOf(volume) ?? volume : volume;
+                return followsDisk ? disks.TopOf(volume) ?? volume : volume;
             }
         }
         return null;
@@ -135,6 +139,15 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>
     public static bool EndsWithUuid(string path) =>
         DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(path.Replace("--", "-", StringComparison.Ordinal));
+
+    static VolumeInfo? ReadOnlySourceOf(PoolDisk disk, Guid? address, VolumeInfo volume, DiskMap disks)
+    {
+        if (SourceLabel.Of(disk.Xml) == SourceLabel.Disk && disks.PartOf(volume) is DiskPart.Snapshot or DiskPart.Retired)
+        {
+            return disks.TopOf(volume);
+        }
+        return disk.Above == 0 && SourceLabel.NamesOtherSnapshot(disk.Xml, address, volume) ? null : volume;
+    }
 
     (Guid Id, bool IsDisk)? NameOf(DomainLayer layer)
     {

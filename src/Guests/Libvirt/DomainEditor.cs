@@ -21,8 +21,9 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var stored = await StoredAsync(live.Uuid);
         DomainDisk? Same(DomainXml? domain) =>
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid)?.Xml;
-        DomainDisk? Drive(DomainXml? domain) =>
-            request.Cdrom ? Same(domain) ?? domain?.Disks.FirstOrDefault(disk => disk.IsCdrom) : Same(domain);
+        DomainDisk? Drive(DomainXml? domain) => Same(domain)
+            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && NamesInAnyDomain(disk, top, DiskMap.Of(all)))
+            ?? domain?.Disks.FirstOrDefault(disk => request.Cdrom && disk.IsCdrom);
 
         if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))
         {
@@ -53,8 +54,9 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     }
 
     /// <param name="follow">Called after each change of the domain.</param>
+    /// <param name="release">Receives the running domain once the disk has left it.</param>
     /// <exception cref="Refusal">The running guest has not released the disk.</exception>
-    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow)
+    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow, Func<DomainXml, Task> release)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
@@ -83,11 +85,13 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             await RemoveAsync(plugged.Xml, "--live");
             // libvirt reports success after 5 s, whether or not the guest has reacted.
-            if (In(await Virsh.CurrentAsync($"{live.Uuid}")) is not null)
+            var after = await Virsh.CurrentAsync($"{live.Uuid}");
+            if (In(after) is not null)
             {
                 throw Refusal.Conflict($"the guest has not released {plugged.Xml.Target} yet. The disk was removed from its definition, "
                     + "and is detached when the guest releases it or stops.");
             }
+            await release(after);
         }
         await (stored is null ? follow(removed) : Task.CompletedTask);
         return removed;
@@ -172,21 +176,14 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     {
         const string Definitions = "/etc/libvirt/qemu";
         var disks = DiskMap.Of(all);
-        var (address, isTop) = (disks.AddressOf(top), disks.PartOf(top) == DiskPart.Top);
-        bool NamesDisk(string text) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
-            && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{address}", StringComparison.Ordinal));
-
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
         foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
         {
-            if (!NamesDisk(xml) || await StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
+            if (!Mentions(xml, top, disks) || await StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
             {
                 continue;
             }
-            // The name of an external snapshot starts like its disk's, but does not end with the UUID.
-            // R52: no guest writes to content that a restore has replaced, even if its definition still names that volume.
-            foreach (var disk in stored.Disks.Where(disk => isTop || disk.ReadOnly).Where(disk =>
-                disk.Layers is [{ Path: var path }, ..] && NamesDisk(Path.GetFileName(path)) && DomainDisks.EndsWithUuid(path)))
+            foreach (var disk in stored.Disks.Where(disk => NamesInAnyDomain(disk, top, disks)))
             {
                 // A registered guest gets the element that its next start would give it, so that the change is not taken for an edit.
                 var isRegistered = Guests.Definitions.PortableXml.RevisionOf(stored) is not null;
@@ -207,6 +204,24 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             disk.Element.ReplaceWith(Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null)));
         }
         await Virsh.DefineAsync(stored);
+    }
+
+    static bool Mentions(string text, VolumeInfo top, DiskMap disks) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
+        && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{disks.AddressOf(top)}", StringComparison.Ordinal));
+
+    static bool NamesInAnyDomain(DomainDisk disk, VolumeInfo top, DiskMap disks)
+    {
+        // The name of an external snapshot starts like its disk's, but does not end with the UUID.
+        if (disk.Layers is not [{ Path: var path }, ..] || !DomainDisks.EndsWithUuid(path) || !Mentions(Path.GetFileName(path), top, disks))
+        {
+            return false;
+        }
+        // R52: no guest follows content that a restore has replaced, even if its definition still names that volume.
+        if (!disk.ReadOnly || SourceLabel.Of(disk) == SourceLabel.Disk)
+        {
+            return disks.PartOf(top) == DiskPart.Top || disk.ReadOnly && disks.PartOf(top) == DiskPart.Template;
+        }
+        return !SourceLabel.NamesOtherSnapshot(disk, DiskLinks.Parse(Path.GetFileName(path))?.Id, top);
     }
 
     static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
@@ -269,7 +284,12 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         if (layer.IsSocket)
         {
             // Spell out the chain, because libvirt cannot resolve backing file names relative to an NBD socket.
-            return LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
+            var chain = LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
+            if (layer.ReadOnly)
+            {
+                chain.Element("source")!.SetAttributeValue("name", SourceLabel.ExportNameOf(top, DiskMap.Of(all)));
+            }
+            return chain;
         }
         host.Links.Offer(name ??= DiskLinks.NameOf(DiskMap.Of(all).AddressOf(top), top));
         var element = LibvirtDisk.Element([layer with { Path = host.Links.PathOf(name) }]);

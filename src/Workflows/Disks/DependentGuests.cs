@@ -62,9 +62,10 @@ static class DependentGuests
         }
     }
 
-    /// <summary>A merge writes newer data into the snapshot's volume, and a definition names only that volume.</summary>
-    public static async Task RefuseSnapshotReadersAsync(ConnectNode connect, string url, string disk, string snapshot)
+    /// <summary>A merge overwrites the snapshot's volume and deletes the next one, so a guest that names either cannot start.</summary>
+    public static async Task RefuseSnapshotReadersAsync(ConnectNode connect, string url, DeleteSnapshotRequest asked)
     {
+        var (disk, snapshot) = (asked.Disk, asked.Snapshot);
         // The deletion itself reports an unknown disk, or a node that does not answer.
         var answer = await DomainQuery.AskOneAsync(
             connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, UsersTimeout);
@@ -75,10 +76,15 @@ static class DependentGuests
         await using var client = connect(url);
         var volume = (await client.AskAsync(new ListSnapshotsRequest(disk))).Snapshots
             .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
-        if (readers.Find(one => one.Snapshots!.Contains(volume)) is var (guest, host))
+        var affected = (await client.AskAsync(new ListVolumesRequest()))
+            .Where(one => volume is not null && (one.Volume == volume || one.Parent == volume && !asked.Pull));
+        foreach (var layer in affected)
         {
-            throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with snapshot '{snapshot}', and would read other data "
-                + $"after its deletion. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(volume)}' there first.");
+            if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is var (guest, host))
+            {
+                throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
+                    + $"this deletion changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first.");
+            }
         }
     }
 
