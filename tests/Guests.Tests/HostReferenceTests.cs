@@ -61,5 +61,13 @@ public sealed class HostReferenceTests
         Assert.Equal(isRefused, Record.Exception(() => DefinitionGate.FromArchive(archive, new())) is Refusal);
     }
 
+    [Fact]
+    public void An_archive_with_a_disk_without_a_target_is_not_restorable()
+    {
+        var archive = new GuestArchive(Domain("<devices><disk/></devices>"), FirmwareState.Empty);
+
+        Assert.Contains("<target", Assert.Throws<Refusal>(() => DefinitionGate.RequireRestorable(archive)).Message);
+    }
+
     static DomainXml Domain(string xml) => DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid>{xml}</domain>");
 }
