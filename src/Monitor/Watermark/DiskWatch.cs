@@ -67,7 +67,7 @@ public sealed record DiskWatch
     public DiskPhase Phase =>
         !Attached ? NodeName.Length == 0 ? DiskPhase.New : DiskPhase.Lost
         : Request is Ask.Open ? DiskPhase.Asked
-        : Request is Ask.Waiting ? DiskPhase.Refused
+        : Request is Ask.Waiting && !IsFull ? DiskPhase.Refused
         : IsImplausible ? DiskPhase.Implausible
         : IsFull ? DiskPhase.Full
         : Trouble.Length > 0 ? DiskPhase.Unarmed
@@ -215,7 +215,8 @@ public sealed record DiskWatch
         var shouldGrow = mayGrow && (HighestBytes > wanted || !HasSpace && decision.GrowsAlone);
         // G9: no write came near the end, so an extend would not help. The volume has grown since the error, or the storage under it is
         // full. Let the guest retry after a delay.
-        if (mayGrow && !shouldGrow && !HasSpace && Request is Ask.None)
+        var hasRoom = next.IsFull ? HighestBytes <= AllocatedBytes : mayGrow && !shouldGrow;
+        if (hasRoom && !HasSpace && Request is Ask.None)
         {
             if (!HasWaited)
                 return (next with { LastRequest = LastRequest + 1 }).Refuse(FullBelow);

@@ -214,9 +214,23 @@ public class DiskWatchTests
         Settle(Maximum);
         Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.NoSpace()));
         Do(new DiskInput.Resumed());
+        Assert.Empty(Do(new DiskInput.Polled(Maximum + 1, 0)));
         Assert.Empty(Do(new DiskInput.NoSpace()));
-        Assert.Empty(Do(new DiskInput.Polled(Maximum, 0)));
         Assert.Contains("maximum of 1000 bytes", disk.Detail);
+    }
+
+    [Fact]
+    public void A_raw_disk_on_a_full_array_is_tried_again_after_each_delay()
+    {
+        Settle(Maximum);
+        Do(new DiskInput.NoSpace());
+        for (var attempt = 1; attempt <= 3; attempt++)
+        {
+            Do(new DiskInput.Resumed());
+            Assert.Equal([new DiskEffect.RetryLater(attempt, attempt)], Do(new DiskInput.NoSpace()));
+            Assert.Contains("storage array", disk.Detail);
+            Assert.Equal([new DiskEffect.Resume()], Do(new DiskInput.RetryDue(attempt)));
+        }
     }
 
     [Fact]
