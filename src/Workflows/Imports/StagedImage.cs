@@ -14,6 +14,9 @@ namespace OvirtSpm.Workflows.Imports;
 sealed partial class StagedImage(WorkflowContext context, string typed, string format, long sizeBytes, string? checksum, string? wanted)
     : IDisposable
 {
+    /// <summary>What <c>split</c> may have added to a name: a number, or letters that count up from <c>aa</c>.</summary>
+    const string PartSuffix = @"([._-]?(part)?[._-]?(\d+|a*[a-f][a-z]))?$";
+
     readonly ImageFetch fetch = new(context, typed, format, checksum, sizeBytes);
 
     /// <summary>The file that was extracted from an archive, if any.</summary>
@@ -79,10 +82,10 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
 
     public void Dispose() => fetch.Dispose();
 
-    [GeneratedRegex(@"\.((zip|7z)(\.\d{3})?|z\d\d|tar(\.\w+)?|tgz|txz|tzst|tbz2?)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\.(zip|7z|z\d\d|tar(\.\w+)?|tgz|txz|tzst|tbz2?)" + PartSuffix, RegexOptions.IgnoreCase)]
     private static partial Regex ArchiveName();
 
-    [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)([._-]?(part)?[._-]?\d+|[._-](part[._-]?)?[a-z]{2})?$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(@"\.(gz|xz|zstd?|bz2|lzma|lz4)" + PartSuffix, RegexOptions.IgnoreCase)]
     private static partial Regex CompressedName();
 
     /// <summary>Any bytes make a raw disk, so only the name can reveal a packed file whose signature is missing.</summary>

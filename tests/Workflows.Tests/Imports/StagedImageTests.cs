@@ -16,6 +16,9 @@ public sealed class StagedImageTests : IDisposable
     [InlineData("disk.zip.002")]
     [InlineData("disk.raw.gz.01")]
     [InlineData("disk.raw.xz.part-ab")]
+    [InlineData("disk.tgz.ab")]
+    [InlineData("disk.tar.part-ab")]
+    [InlineData("disk.raw.gzaab")]
     [InlineData("disk.tar")]
     [InlineData("disk.lzma")]
     public async Task A_file_that_is_named_like_a_packed_one_is_not_taken_for_a_raw_disk(string name)
