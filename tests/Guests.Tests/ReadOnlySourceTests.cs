@@ -37,6 +37,18 @@ public sealed class ReadOnlySourceTests : IDisposable
     }
 
     [Fact]
+    public void A_renamed_snapshot_keeps_its_readers_until_it_is_merged()
+    {
+        var (readers, chain) = (ElementsOf(Chain("db@monday", "db")), Chain("db@keep", "db"));
+
+        chain[0] = chain[0] with { Slot = chain[0].Slot!.WithFormerName("monday").WithFormerName("old") };
+        Assert.All(readers, disk => Assert.Equal(chain[0], DomainDisks.TopOf(disk, chain)));
+
+        var merged = chain[0] with { Slot = chain[0].Slot!.MergedWith(chain[1].Slot!) };
+        Assert.All(readers, disk => Assert.Null(DomainDisks.TopOf(disk, [merged])));
+    }
+
+    [Fact]
     public void The_reader_of_a_disk_does_not_stay_on_its_snapshot()
     {
         var after = Chain("db@monday", "db");

@@ -20,7 +20,7 @@ public static class SnapshotLabel
     /// <summary>The start of the name of the content that a restore has replaced.</summary>
     public const string Replaced = "replaced-";
 
-    private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING";
+    private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING", FormerNamesKey = "SpmFormerNames";
 
     public static bool IsSnapshot(this VolumeSlot slot) => slot.Other(TimeKey) is not null;
 
@@ -38,6 +38,15 @@ public static class SnapshotLabel
     public static bool IsMerging(this VolumeSlot slot) => slot.Other(MergingKey) is not null;
 
     public static VolumeSlot WithMerging(this VolumeSlot slot, bool isMerging) => slot.WithOther(MergingKey, isMerging ? "1" : null);
+
+    /// <summary>The names by which guests may still know a renamed snapshot. A merge replaces them with the description.</summary>
+    public static string[] FormerNames(this VolumeSlot? slot) =>
+        $"{DescriptionFields.Get(slot?.Description, FormerNamesKey)}".Split('@', StringSplitOptions.RemoveEmptyEntries);
+
+    public static VolumeSlot WithFormerName(this VolumeSlot slot, string name) => slot with
+    {
+        Description = DescriptionFields.Set(slot.Description, FormerNamesKey, string.Join('@', slot.FormerNames().Union([name]))),
+    };
 
     /// <summary>The description of a disk's snapshot.</summary>
     public static string Describe(VolumeSlot disk, string name) => DiskAlias.Describe($"{disk.Alias ?? disk.Image.ToString()[..8]}@{name}");

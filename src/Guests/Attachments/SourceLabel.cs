@@ -26,13 +26,13 @@ static partial class SourceLabel
     public static string PathNameOf(VolumeInfo volume)
     {
         var name = Plain(volume);
-        return volume.Slot?.IsSnapshot() == true && name != volume.Alias ? $"{name}@{CodeOf(volume)}" : name;
+        return volume.Slot?.IsSnapshot() == true && name != volume.Alias ? $"{name}@{CodeOf(SnapshotLabel.NameOf(volume))}" : name;
     }
 
     public static string ExportNameOf(VolumeInfo volume, DiskMap disks) => disks.PartOf(volume) switch
     {
         DiskPart.Top => $"{volume.Uuid}:{Disk}",
-        _ when volume.Slot?.IsSnapshot() == true => $"{volume.Uuid}:{CodeOf(volume)}",
+        _ when volume.Slot?.IsSnapshot() == true => $"{volume.Uuid}:{CodeOf(SnapshotLabel.NameOf(volume))}",
         _ => $"{volume.Uuid}",
     };
 
@@ -59,13 +59,18 @@ static partial class SourceLabel
         {
             return false;
         }
-        var name = After('@', volume.Alias) is { } own ? PlainText.Xml(own) : null;
-        return label != name && label != CodeOf(volume) && label != After('@', Plain(volume));
+        var names = volume.Slot.FormerNames().ToList();
+        if (volume.Slot?.IsSnapshot() == true || After('@', volume.Alias) is not null)
+        {
+            names.Add(SnapshotLabel.NameOf(volume));
+        }
+        // Version 1.1.0 put no code into a path.
+        return label != After('@', Plain(volume)) && !names.Exists(name => label == PlainText.Xml(name) || label == CodeOf(name));
     }
 
-    static string CodeOf(VolumeInfo snapshot)
+    static string CodeOf(string snapshot)
     {
-        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(After('@', snapshot.Alias) ?? snapshot.Name));
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(snapshot));
         return $"{FirstCode + ((BinaryPrimitives.ReadUInt32BigEndian(hash) + 1L) << SectorBits)}";
     }
 

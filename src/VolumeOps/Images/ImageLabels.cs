@@ -59,9 +59,20 @@ sealed class ImageLabels(ImageWork work)
                 "Choose a shorter alias, or replace the whole description with 'spm volume set --description'.");
         }
         await RenameSnapshotsAsync(before, alias);
-        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(Renamed(slot, alias), generation));
+        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(WithFormerName(Renamed(slot, alias), before), generation));
         work.Fenced(volume.Name);
         return volume;
+    }
+
+    /// <summary>Keeps a snapshot's previous name for the guests that are defined with it, as long as the slot has room.</summary>
+    static VolumeSlot WithFormerName(VolumeSlot renamed, VolumeInfo before)
+    {
+        var name = SnapshotLabel.NameOf(before);
+        if (!renamed.IsSnapshot() || renamed.Alias?.EndsWith($"@{name}", StringComparison.Ordinal) == true)
+        {
+            return renamed;
+        }
+        return renamed.WithFormerName(name) is var labeled && Fits(labeled) ? labeled : renamed;
     }
 
     /// <summary>Runs before the disk itself is renamed, so that repeating an interrupted command completes it.</summary>
