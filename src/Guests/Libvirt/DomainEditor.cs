@@ -29,12 +29,17 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. {MergeAdvice}");
         }
-        var fresh = Element(top, all, request.ReadOnly || request.Cdrom, null);
+        if ((Drive(stored) ?? Drive(live)) is { } present && (present.IsCdrom ? !onlyReads : request.Cdrom))
+        {
+            throw Refusal.Conflict($"domain '{live.Name}' has it as the {(present.IsCdrom ? "CD-ROM" : "disk")} {present.Target}. To "
+                + $"change that, first run 'spm guest detach {Shell.Word(live.Name)} {Shell.Word(present.Target)}'.");
+        }
+        var fresh = Element(top, all, onlyReads, null);
         var known = (Drive(stored) ?? Drive(live))?.Element.Element("target");
         fresh.Element("target")!.ReplaceWith(known ?? FreeTarget(request.Cdrom, live, stored));
         fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
-        // A CD-ROM drive cannot be hot-plugged on IDE or SATA.
-        var isLive = live.IsRunning && (!request.Cdrom || Drive(live) is not null);
+        // A CD-ROM drive cannot be hot-plugged on IDE or SATA, and a disk keeps its access mode until the next start.
+        var isLive = live.IsRunning && (Drive(live) is { } running ? running.ReadOnly == onlyReads : !request.Cdrom);
         if (isLive && Same(live) is null)
         {
             var element = Drive(live) is { } drive ? Renewed(drive, fresh) : fresh;
@@ -221,7 +226,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             return disks.PartOf(top) == DiskPart.Top || disk.ReadOnly && disks.PartOf(top) == DiskPart.Template;
         }
-        return !SourceLabel.NamesOtherSnapshot(disk, DiskLinks.Parse(Path.GetFileName(path))?.Id, top);
+        // A branch's id is also the UUID of its first snapshot.
+        var link = DiskLinks.Parse(Path.GetFileName(path));
+        var named = link is (var address, IsDisk: true) ? disks.FindAddress(address) : top;
+        return named?.Uuid == top.Uuid && !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
     }
 
     static Task<string> StoreAsync(DomainXml stored, XElement disk) =>

@@ -84,7 +84,12 @@ sealed partial class LibvirtGuests(
                 }
                 Watch(attachment.Guest, domain.Name).PollNow();
             }, AdoptAsync);
-            return await definitions.FollowAsync(plugged);
+            plugged = await definitions.FollowAsync(plugged);
+            if (plugged.Live && request.Cdrom)
+            {
+                await ReleaseBackingLayersAsync(await Virsh.CurrentAsync(request.Domain!));
+            }
+            return plugged;
         }
         finally
         {

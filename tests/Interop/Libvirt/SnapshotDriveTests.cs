@@ -10,16 +10,35 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync($"""
             spm disk create db 16M; spm disk snapshot db monday
             {IdleGuest.Install} --name vm --disk none; virsh destroy vm
-            spm guest attach vm db; spm guest attach vm db@monday --cdrom; virsh start vm
+            spm guest attach vm db; spm guest attach vm db@monday --cdrom; spm volume rename db@monday db@keep; virsh start vm
             """);
         await pool.A.WatchesAsync(disks: 1);
 
-        await pool.A.DoAsync("spm guest detach vm db@monday; spm snapshot delete db monday; virsh destroy vm");
+        await pool.A.DoAsync("""
+            spm disk snapshot db tuesday; spm guest attach vm db@tuesday --cdrom; spm guest detach vm db@tuesday
+            spm snapshot delete db keep; spm snapshot delete db tuesday
+            """);
+        Assert.Contains("next start", await pool.A.DoAsync("spm guest attach vm db --read-only"));
+        await pool.A.RefusedAsync("spm guest attach vm db --cdrom", "spm guest detach vm vda");
+        await pool.A.DoAsync("virsh destroy vm; spm guest detach vm vda; spm guest attach vm db --cdrom");
 
         await pool.A.DoAsync("""
             spm disk create logs 16M; spm disk snapshot logs monday; spm guest attach vm logs@monday --read-only; spm volume merge logs
             """);
-        await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vdb --config");
-        await pool.A.DoAsync("virsh detach-disk vm vdb --config; virsh start vm; virsh destroy vm");
+        await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+        await pool.A.DoAsync("virsh detach-disk vm vda --config; virsh start vm; virsh destroy vm");
+    }
+
+    [Fact]
+    public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
+            spm disk snapshot trial first; {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm trial --read-only; spm guest attach vm trial@first --read-only
+            """);
+
+        Assert.Matches(@"(?s)vda .*/trial\..*vdb .*/trial@first\.", await pool.A.DoAsync("virsh domblklist vm"));
     }
 }
