@@ -157,7 +157,11 @@ public sealed record UsedDiskReply(string Target, bool ReadOnly, string? Volume)
 /// <param name="Portable">The disk element that names the disk by its image UUID.</param>
 /// <param name="Local">The disk element with this host's paths.</param>
 /// <param name="Writer">Another host that has the disk active for writing, if the request named a guest.</param>
-public sealed record DiskSourceReply(string Target, string Portable, string Local, string? Writer = null);
+public sealed record DiskSourceReply(string Target, string Portable, string Local, string? Writer = null)
+{
+    /// <summary>The volume that a start would use. Version 1.1.0 omits it.</summary>
+    public string? Volume { get; init; }
+}
 
 /// <param name="Writes">This host is the writer of the guest's disks.</param>
 /// <param name="Runs">The guest's CPUs are running.</param>

@@ -108,7 +108,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
                 source.ReplaceAttributes(new XAttribute("image", volume.Image));
                 source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
             }
-            else if (!await unsaved.KeepAsync(disk))
+            else if (!await unsaved.KeepAsync(disk, isSaved: archive.Disks.Any(one => one.Target == disk.Target)))
             {
                 (disk.IsCdrom ? source : disk.Element).Remove();
             }
@@ -132,6 +132,12 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     void WarnOfInstants()
     {
         var writable = PortableXml.WritableDisks(archive.Definition).Select(disk => disk.Target);
+        var newest = archive.Disks.Max(disk => ManifestOf(disk)?.Taken);
+        foreach (var disk in archive.Disks.ExceptBy(writable, disk => disk.Target).Where(disk => ManifestOf(disk)!.Taken < newest))
+        {
+            context.Warn($"the backup of the read-only disk {disk.Target} is from {ManifestOf(disk)!.Taken:yyyy-MM-dd HH:mm:ss} UTC, "
+                + "and lacks any later changes");
+        }
         var backups = archive.Disks.IntersectBy(writable, disk => disk.Target).ToDictionary(disk => disk.Target, disk => ManifestOf(disk)!);
         if (backups.Values.DistinctBy(backup => backup.Taken).Count() < 2)
         {

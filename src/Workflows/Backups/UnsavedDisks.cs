@@ -10,20 +10,20 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="isCopy">The guest is restored beside its original, and must not write to that one's disks.</param>
 sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> domains, DomainXml original, bool isCopy)
 {
-    public async Task<bool> KeepAsync(DomainDisk disk)
+    /// <param name="isSaved">The backup has the disk, but a rollback has skipped it.</param>
+    public async Task<bool> KeepAsync(DomainDisk disk, bool isSaved = false)
     {
         if (PortableXml.ImageOf(disk) is null)
         {
             return KeepHostDisk(disk);
         }
-        var lack = $"{disk.Target} ({PortableXml.AliasOf(disk) ?? $"{PortableXml.IdOf(disk)}"}) is not in the backup";
-        var home = domains.FirstOrDefault(domain => Find(disk, domain.Volumes) is not null);
-        if (home is null || isCopy && !disk.ReadOnly)
+        var cause = isSaved ? "is read-only and is not rolled back" : "is not in the backup";
+        var lack = $"{disk.Target} ({PortableXml.AliasOf(disk) ?? $"{PortableXml.IdOf(disk)}"}) {cause}";
+        if (isCopy && !disk.ReadOnly || await FindAsync(disk) is not var (home, volume))
         {
             return LeaveOut(lack);
         }
         // The archive may come from elsewhere, so the name is the pool's.
-        var volume = Find(disk, home.Volumes)!;
         var called = $"the pool's disk '{volume.Alias ?? volume.Volume}'";
         if (await ObjectionAsync(disk, home, volume) is { } objection)
         {
@@ -51,8 +51,7 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
     /// <returns>Why the guest cannot have the volume; null if no other guest has it, or all only read it.</returns>
     async Task<string?> ObjectionAsync(DomainDisk disk, RestoreTarget home, VolumeReply volume)
     {
-        // A start resolves the attribute 'disk' to the top above the volume that it names.
-        if (!VolumePart.IsTop(volume) && (!disk.ReadOnly || disk.Element.Elements("source").Attributes("disk").Any()))
+        if (!VolumePart.IsTop(volume) && !disk.ReadOnly)
         {
             return "is a snapshot or a template";
         }
@@ -77,15 +76,32 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         return silent is [] || isOwn ? null : $"may belong to a guest on {string.Join(", ", silent)}, which could not be asked";
     }
 
-    static VolumeReply? Find(DomainDisk disk, IReadOnlyList<VolumeReply> volumes)
+    /// <summary>Asks the nodes, so that the checks apply to the volume that a start would use.</summary>
+    async Task<(RestoreTarget Home, VolumeReply Volume)?> FindAsync(DomainDisk disk)
     {
-        var id = $"{PortableXml.IdOf(disk)}";
-        var heads = DiskSummary.Of(volumes).Select(one => one.Top).ToList();
-        var named = heads.Find(top => top.Image == id && top.Alias == PortableXml.AliasOf(disk));
-        if (PortableXml.IsBranchWithoutId(disk))
+        var query = $"<domain><name>query</name><uuid>{original.Uuid}</uuid><devices>{disk.Element}</devices></domain>";
+        foreach (var home in domains)
         {
-            return named;
+            await using var node = context.Connect(home.Url!);
+            if ((await node.StepAsync(new(DefinitionAction.Sources, "", query, Direct: true))).Disks is [var source]
+                && home.Volumes.Where(one => IsSource(one, source)).ToList() is [var volume])
+            {
+                return (home, volume);
+            }
         }
-        return heads.Find(top => (top.Disk ?? top.Image) == id) ?? volumes.FirstOrDefault(one => one.Volume == id) ?? named;
+        return null;
+    }
+
+    /// <summary>A node of version 1.1.0 names the volume only in its element.</summary>
+    static bool IsSource(VolumeReply volume, DiskSourceReply source)
+    {
+        if (source.Volume is not null)
+        {
+            return volume.Volume == source.Volume;
+        }
+        var element = new DomainDisk(XElement.Parse(source.Portable));
+        var id = $"{PortableXml.ImageOf(element)}";
+        return volume.Role == "internal" ? volume.Volume == id && volume.Image != id
+            : (volume.Image == id || volume.Volume == id) && volume.Alias == PortableXml.AliasOf(element);
     }
 }

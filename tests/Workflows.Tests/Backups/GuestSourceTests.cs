@@ -33,18 +33,25 @@ public sealed class GuestSourceTests
         Assert.Equal(isTaken ? ["vda"] : ["vda", "vdb"], connected.Disks.Select(one => one.Target));
     }
 
-    [Theory]
-    [InlineData("", "")]
-    [InlineData("disk='{0}'", "<readonly/>")]
-    public async Task The_UUID_of_a_snapshot_does_not_lead_to_its_disk(string attribute, string option)
+    [Fact]
+    public async Task A_merged_snapshot_is_left_out_although_its_volume_exists()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        var top = (await world.DisksAsync(await world.AddGuestAsync("payroll", 0)))[0].Top;
+        world.Guests.Clear();
+
+        Assert.Contains("without it", await WhyLeftOutAsync(world, $"<source image='{top.Volume}' alias='db@monday'/><readonly/>"));
+    }
+
+    [Fact]
+    public async Task The_UUID_of_a_snapshot_does_not_lead_to_its_disk()
     {
         await using var world = await BackupWorld.StartAsync();
         var other = await world.AddGuestAsync("payroll", 0);
         var (node, snapshot) = (await world.TopsAsync())[other.Disks["vda"]];
         await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "top", Parent: snapshot.Volume));
-        var source = $"<source image='{snapshot.Volume}' {attribute.Replace("{0}", snapshot.Volume)}/>";
 
-        Assert.Contains("is a snapshot", await WhyLeftOutAsync(world, source + option));
+        Assert.Contains("is a snapshot", await WhyLeftOutAsync(world, $"<source image='{snapshot.Volume}'/>"));
     }
 
     [Fact]

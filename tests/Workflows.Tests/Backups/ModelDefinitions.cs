@@ -22,6 +22,10 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 return new() { Users = [.. world.Guests.Select(one => UserOf(one, tops)).Where(IsUser)] };
             case DefinitionAction.Find or DefinitionAction.Define:
                 return new(guest?.Describe());
+            case DefinitionAction.Sources:
+                var id = $"{PortableXml.IdOf(DomainXml.Parse(step.Xml!).Disks[0])}";
+                var named = (await node.VolumesAsync()).Where(one => VolumePart.IsTop(one) ? one.Disk == id : one.Volume == id);
+                return new(Disks: [.. named.Select(one => new DiskSourceReply("", "", "") { Volume = one.Volume })]);
             case DefinitionAction.RanLast:
                 return new(Names: guest?.RanLastHere is null ? [] : [node.HostName]) { RanLast = guest?.RanLastHere };
             case DefinitionAction.Export when guest is { IsDefined: false }:
