@@ -30,6 +30,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         try
         {
             archive = GuestArchives.Read(catalog.Location, file);
+            DefinitionGate.RequireRestorable(archive);
         }
         catch (Refusal damaged)
         {

@@ -41,6 +41,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The format of the disk's top volume, <c>cow</c> or <c>raw</c>, which the guest's definition depends on.</summary>
     public string? Format { get; init; }
 
+    /// <summary>The source was a snapshot or other former content, which must not stand for the disk.</summary>
+    public bool? Snapshot { get; init; }
+
     public bool? Flat { get; init; }
 
     /// <summary>The UUID of the disk's storage domain.</summary>

@@ -93,8 +93,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             await using var node = context.Connect(target.Url!);
             await node.FollowMoveAsync(new MovedDiskRequest(restored.Volume));
-            context.Note("the disk has a new path, so an unregistered guest on another host needs 'spm guest attach' there, after "
-                + "'virsh detach-disk --config' for the old one");
+            context.Note("the disk has a new path, so an unregistered guest on another host needs 'spm guest attach' there");
         }
         catch (Refusal failed)
         {
@@ -140,7 +139,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     }
 
     void NotePrevious(string volume) =>
-        context.Note($"the previous content is kept until you run: spm volume delete --with-snapshots {Shell.Word(volume)}");
+        context.Note($"the previous content is kept until you run: spm disk delete {Shell.Word(volume)}");
 
     async Task<VolumeReply> ImportAsync(RestoreTarget target, CreateVolumeRequest request)
     {

@@ -79,7 +79,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     }
 
     static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)
-        && (!PortableXml.IsBranchWithoutId(disk) || backup.Alias == PortableXml.AliasOf(disk));
+        && backup.Snapshot != true && (!PortableXml.IsBranchWithoutId(disk) || backup.Alias == PortableXml.AliasOf(disk));
 
     /// <summary>A release without archives saves only the disks, and so does a user who is not an admin.</summary>
     void NoteFailure(Refusal failed)
@@ -116,11 +116,10 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             {
                 entries.Add(new(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)));
             }
-            var isMissing = disk.ReadOnly ? backup is null && !disk.IsCdrom : backup is null || !IsNew(backup);
-            if (!request.NamesDisks && isMissing)
+            if (!request.NamesDisks && !disk.IsCdrom && (backup is null || !IsNew(backup)))
             {
+                var cause = disk.ReadOnly ? "is read-only" : "was not saved in this run";
                 var instead = backup is null ? "lacks it" : $"has it from checkpoint '{backup.Manifest.Checkpoint}'";
-                var cause = disk.ReadOnly ? "is read-only and has no backup of its own" : "was not saved in this run";
                 context.Warn($"{disk.Target} of guest '{definition.Name}' {cause}, so the guest's backup {instead}");
             }
         }

@@ -47,6 +47,10 @@ abstract record RestorePlan
         {
             obstacle ??= "it has another name, and the original's domain is not attached";
         }
+        if (backup.Snapshot == true && !inPlace)
+        {
+            obstacle ??= "the backup is of a snapshot";
+        }
         return obstacle is null ? Recreate.Of(backup, alias, volumes) : new NewDisk(obstacle);
     }
 

@@ -31,7 +31,7 @@ public sealed class RestoreTests
         await pool.SpmAsync($"volume restore {to} --in-place");
         var previous = Assert.Single(await pool.SpmAsync<VolumeReply[]>("volume list"), volume => volume.Alias != "db").Volume;
         await IoAsync(previous, "read -P 2 0 1M");
-        await pool.SpmAsync($"volume delete --with-snapshots {previous}");
+        await pool.SpmAsync($"disk delete {previous} --yes");
         await IoAsync(db.Volume, "read -P 1 0 1M");
     }
 
@@ -95,7 +95,7 @@ public sealed class RestoreTests
 
         await pool.SpmAsync($"volume backup {previous} --to {to}/undo");
         await pool.SpmAsync($"volume restore {to}/undo --in-place --alias db");
-        await pool.SpmAsync($"volume delete --with-snapshots {previous}");
+        await pool.SpmAsync($"disk delete {previous} --yes");
         await AssertContentAsync(2, "db");
 
         // As after a crash between the two slot writes, the image has only snapshots.

@@ -43,6 +43,10 @@ public sealed class RestorePlanTests
             expected, Outcome(() => RestorePlan.For(Manifest(db) with { Domain = "far" }, alias, inPlace, null, [TargetOf(state)], null)));
 
     [Fact]
+    public void The_backup_of_a_snapshot_does_not_get_the_id_of_its_lost_disk() =>
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Snapshot = true }, null, false, null, [Target()], null));
+
+    [Fact]
     public void In_place_looks_only_in_the_domain_that_the_user_has_named() =>
         Assert.Equal("NotFound", Outcome(() => RestorePlan.For(Manifest(db), null, inPlace: true, Target(), [Target(db)], null)));
 
