@@ -25,12 +25,15 @@ public sealed class ReadOnlySourceTests : IDisposable
     [InlineData("db@v1.2", $"{LongName}@v1.2", true)]
     [InlineData("db@monday", "db@tuesday", false)]
     [InlineData("db@monday", "db", false)]
+    [InlineData("golden", "golden", true)]
+    [InlineData("golden", "db", false)]
     [InlineData("db@v1.2", "db@v1_2", false)]
     [InlineData($"{LongName}@monday", $"{LongName}@tuesday", false)]
     public void A_snapshot_is_found_only_while_its_volume_has_its_name(string defined, string now, bool isFound)
     {
         var (before, after) = (Chain(defined, "db"), now == "db" ? Chain(now) : Chain(now, "db"));
-        var portable = new DomainDisk(XElement.Parse($"<disk><source image='{before[0].Uuid}' alias='{defined}'/><readonly/></disk>"));
+        var alias = SourceLabel.AliasOf(before[0]);
+        var portable = new DomainDisk(XElement.Parse($"<disk><source image='{before[0].Uuid}' alias='{alias}'/><readonly/></disk>"));
 
         Assert.All(ElementsOf(before), disk => Assert.Equal(isFound ? after[0] : null, DomainDisks.TopOf(disk, after)));
         Assert.Equal(!isFound, SourceLabel.NamesOtherSnapshot(portable, before[0].Uuid, after[0]));
@@ -41,10 +44,10 @@ public sealed class ReadOnlySourceTests : IDisposable
     {
         var (readers, chain) = (ElementsOf(Chain("db@monday", "db")), Chain("db@keep", "db"));
 
-        chain[0] = chain[0] with { Slot = chain[0].Slot!.WithFormerName("monday").WithFormerName("old") };
+        chain[0] = chain[0] with { Slot = chain[0].Slot!.WithFormerNames(["monday", "old"]) };
         Assert.All(readers, disk => Assert.Equal(chain[0], DomainDisks.TopOf(disk, chain)));
 
-        var merged = chain[0] with { Slot = chain[0].Slot!.MergedWith(chain[1].Slot!) };
+        var merged = chain[0] with { Slot = chain[0].Slot!.MergedWith(chain[1].Slot!.WithFormerNames(["monday"])) };
         Assert.All(readers, disk => Assert.Null(DomainDisks.TopOf(disk, [merged])));
     }
 
@@ -65,7 +68,7 @@ public sealed class ReadOnlySourceTests : IDisposable
         {
             var (parent, uuid) = (new Guid(at, 0, 0, new byte[8]), new Guid(at + 1, 0, 0, new byte[8]));
             var slot = pattern with { Image = Image, Parent = parent, Description = DiskAlias.Describe(alias) };
-            slot = alias.Contains('@') ? slot.AsSnapshot(1) : slot;
+            slot = at < aliases.Length - 1 ? slot.AsSnapshot(1) : slot;
             return new VolumeInfo($"{uuid}", uuid, 0, VolumeTags.Finished(Image, parent, at + 1), slot, []);
         })];
     }

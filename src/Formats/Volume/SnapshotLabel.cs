@@ -39,14 +39,19 @@ public static class SnapshotLabel
 
     public static VolumeSlot WithMerging(this VolumeSlot slot, bool isMerging) => slot.WithOther(MergingKey, isMerging ? "1" : null);
 
-    /// <summary>The names by which guests may still know a renamed snapshot. A merge replaces them with the description.</summary>
+    /// <summary>The names by which guests may still know a renamed snapshot. A merge discards them.</summary>
     public static string[] FormerNames(this VolumeSlot? slot) =>
         $"{DescriptionFields.Get(slot?.Description, FormerNamesKey)}".Split('@', StringSplitOptions.RemoveEmptyEntries);
 
-    public static VolumeSlot WithFormerName(this VolumeSlot slot, string name) => slot with
+    public static VolumeSlot WithFormerNames(this VolumeSlot slot, string[] names)
     {
-        Description = DescriptionFields.Set(slot.Description, FormerNamesKey, string.Join('@', slot.FormerNames().Union([name]))),
-    };
+        if (slot.FormerNames().SequenceEqual(names))
+        {
+            return slot;
+        }
+        var text = names is [] ? null : string.Join('@', names);
+        return slot with { Description = DescriptionFields.Set(slot.Description, FormerNamesKey, text) };
+    }
 
     /// <summary>The description of a disk's snapshot.</summary>
     public static string Describe(VolumeSlot disk, string name) => DiskAlias.Describe($"{disk.Alias ?? disk.Image.ToString()[..8]}@{name}");
@@ -60,5 +65,6 @@ public static class SnapshotLabel
     /// <remarks>A named parent keeps its name, but becomes the disk that was merged into it.</remarks>
     public static VolumeSlot MergedWith(this VolumeSlot lower, VolumeSlot upper) =>
         (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower)
+            .WithFormerNames([])
             .WithMerging(false).WithProtection(lower.IsProtected() || upper.IsProtected()).WithDiskId(upper.DiskId() ?? lower.DiskId());
 }

@@ -26,8 +26,12 @@ static partial class SourceLabel
     public static string PathNameOf(VolumeInfo volume)
     {
         var name = Plain(volume);
-        return volume.Slot?.IsSnapshot() == true && name != volume.Alias ? $"{name}@{CodeOf(SnapshotLabel.NameOf(volume))}" : name;
+        return volume.Slot?.IsSnapshot() == true && name != AliasOf(volume) ? $"{name}@{CodeOf(SnapshotLabel.NameOf(volume))}" : name;
     }
+
+    /// <summary>The alias for a registered definition. A snapshot may have been renamed to one without '@'.</summary>
+    public static string? AliasOf(VolumeInfo volume) =>
+        volume.Slot?.IsSnapshot() == true && After('@', volume.Alias) is null ? $"@{SnapshotLabel.NameOf(volume)}" : volume.Alias;
 
     public static string ExportNameOf(VolumeInfo volume, DiskMap disks) => disks.PartOf(volume) switch
     {

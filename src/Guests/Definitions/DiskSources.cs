@@ -124,7 +124,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     }
 
     /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>
-    static string? AliasInXml(VolumeInfo top) => top.Alias is { } alias ? PlainText.Xml(alias) : null;
+    static string? AliasInXml(VolumeInfo top) => SourceLabel.AliasOf(top) is { } alias ? PlainText.Xml(alias) : null;
 
     static bool MayBeInPool(DomainDisk disk) =>
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);

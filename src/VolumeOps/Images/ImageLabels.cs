@@ -59,20 +59,9 @@ sealed class ImageLabels(ImageWork work)
                 "Choose a shorter alias, or replace the whole description with 'spm volume set --description'.");
         }
         await RenameSnapshotsAsync(before, alias);
-        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(WithFormerName(Renamed(slot, alias), before), generation));
+        volume = await work.WriteSlotAsync(volume, slot => ImageWork.Raise(Renamed(slot, alias), generation));
         work.Fenced(volume.Name);
         return volume;
-    }
-
-    /// <summary>Keeps a snapshot's previous name for the guests that are defined with it, as long as the slot has room.</summary>
-    static VolumeSlot WithFormerName(VolumeSlot renamed, VolumeInfo before)
-    {
-        var name = SnapshotLabel.NameOf(before);
-        if (!renamed.IsSnapshot() || renamed.Alias?.EndsWith($"@{name}", StringComparison.Ordinal) == true)
-        {
-            return renamed;
-        }
-        return renamed.WithFormerName(name) is var labeled && Fits(labeled) ? labeled : renamed;
     }
 
     /// <summary>Runs before the disk itself is renamed, so that repeating an interrupted command completes it.</summary>
@@ -93,7 +82,21 @@ sealed class ImageLabels(ImageWork work)
         }
     }
 
-    static VolumeSlot Renamed(VolumeSlot slot, string alias) => slot with { Description = DiskAlias.Rename(slot.Description, alias) };
+    /// <summary>A snapshot keeps its newest former names for its guests, as far as they leave room for the mark of a live task.</summary>
+    static VolumeSlot Renamed(VolumeSlot slot, string alias)
+    {
+        var renamed = slot with { Description = DiskAlias.Rename(slot.Description, alias) };
+        if (!slot.IsSnapshot() || slot.Alias is null)
+        {
+            return renamed;
+        }
+        string[] names = [.. slot.FormerNames().Append(slot.Alias.Split('@')[^1]).Except([alias.Split('@')[^1]])];
+        while (names is not [] && !Fits(Live.SnapshotList.WhileMerged(renamed.WithFormerNames(names))))
+        {
+            names = names[1..];
+        }
+        return renamed.WithFormerNames(names);
+    }
 
     public static bool Fits(VolumeSlot slot) => slot.Longest().Write(new byte[SlotGeometry.TextBytes]) == SlotError.None;
 }
