@@ -29,17 +29,14 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. {MergeAdvice}");
         }
-        if ((Drive(stored) ?? Drive(live)) is { } present && (present.IsCdrom ? !onlyReads : request.Cdrom))
-        {
-            throw Refusal.Conflict($"domain '{live.Name}' has it as the {(present.IsCdrom ? "CD-ROM" : "disk")} {present.Target}. To "
-                + $"change that, first run 'spm guest detach {Shell.Word(live.Name)} {Shell.Word(present.Target)}'.");
-        }
+        RefuseOtherKind(request, stored, Drive(stored));
+        RefuseOtherKind(request, live, Drive(live));
         var fresh = Element(top, all, onlyReads, null);
         var known = (Drive(stored) ?? Drive(live))?.Element.Element("target");
         fresh.Element("target")!.ReplaceWith(known ?? FreeTarget(request.Cdrom, live, stored));
         fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
-        // A CD-ROM drive cannot be hot-plugged on IDE or SATA, and a disk keeps its access mode until the next start.
-        var isLive = live.IsRunning && (Drive(live) is { } running ? running.ReadOnly == onlyReads : !request.Cdrom);
+        // A CD-ROM drive cannot be hot-plugged on IDE or SATA.
+        var isLive = live.IsRunning && (Drive(live) is not null || !request.Cdrom && Drive(stored) is not { IsCdrom: true });
         if (isLive && Same(live) is null)
         {
             var element = Drive(live) is { } drive ? Renewed(drive, fresh) : fresh;
@@ -209,6 +206,22 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             disk.Element.ReplaceWith(Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null)));
         }
         await Virsh.DefineAsync(stored);
+    }
+
+    /// <summary>An existing drive keeps its device type, and also its access mode while the guest runs.</summary>
+    static void RefuseOtherKind(PlugDiskRequest request, DomainXml? domain, DomainDisk? drive)
+    {
+        if (domain is null || drive is null)
+        {
+            return;
+        }
+        var changesMode = drive.ReadOnly != (request.ReadOnly || request.Cdrom);
+        if (request.Cdrom && !drive.IsCdrom || changesMode && (drive.IsCdrom || domain.IsRunning))
+        {
+            var (mode, kind) = (drive.ReadOnly ? "read-only" : "writable", drive.IsCdrom ? "CD-ROM" : "disk");
+            throw Refusal.Conflict($"domain '{domain.Name}' has it as the {mode} {kind} {drive.Target}. To change that, first run "
+                + $"'spm guest detach {Shell.Word(domain.Name)} {Shell.Word(drive.Target)}'.");
+        }
     }
 
     static bool Mentions(string text, VolumeInfo top, DiskMap disks) => text.Replace("--", "-", StringComparison.Ordinal) is var plain

@@ -18,7 +18,7 @@ public sealed class SnapshotDriveTests
             spm disk snapshot db tuesday; spm guest attach vm db@tuesday --cdrom; spm guest detach vm db@tuesday
             spm snapshot delete db keep; spm snapshot delete db tuesday
             """);
-        Assert.Contains("next start", await pool.A.DoAsync("spm guest attach vm db --read-only"));
+        await pool.A.RefusedAsync("spm guest attach vm db --read-only", "writable disk vda");
         await pool.A.RefusedAsync("spm guest attach vm db --cdrom", "spm guest detach vm vda");
         await pool.A.DoAsync("virsh destroy vm; spm guest detach vm vda; spm guest attach vm db --cdrom");
 
