@@ -114,7 +114,8 @@ sealed partial class BackupCatalog
     /// <summary>The backups of the disks with this alias or id, or else with this former alias or image UUID; all for null.</summary>
     public List<StoredBackup> Named(string? disk)
     {
-        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk || IsImage(disk, one.Disk.Branch ?? one.Disk.Image));
+        var current = backups.FindAll(one => disk is null || one.Disk.Alias == disk
+            || one.Manifest.Snapshot != true && IsImage(disk, one.Disk.Branch ?? one.Disk.Image));
         var renamed = backups.Where(one => one.Manifest.Alias == disk || IsImage(disk ?? "", one.Disk.Image))
             .Select(one => one.Disk).ToHashSet();
         return current is [] ? backups.FindAll(one => renamed.Contains(one.Disk)) : current;
@@ -131,7 +132,8 @@ sealed partial class BackupCatalog
         // Earlier releases recorded no id, so the series of a branch is then known only by its alias.
         bool Continues(StoredBackup newest) =>
             newest.Manifest.Volume == volume.Volume || newest.Manifest.Disk is null && newest.Disk == BackedUpDisk.Of(volume);
-        return backups.DistinctBy(one => one.Disk).FirstOrDefault(Continues)?.Disk ?? disk;
+        // A merge gives a disk the volume of its snapshot.
+        return backups.DistinctBy(one => one.Disk).Where(one => one.Manifest.Snapshot != true).FirstOrDefault(Continues)?.Disk ?? disk;
     }
 
     /// <summary>A disk's backups, the newest first.</summary>

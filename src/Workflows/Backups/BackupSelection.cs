@@ -121,7 +121,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
             return newest.Manifest;
         }
         // After a rename and a snapshot, only the id connects a disk with its backups.
-        return VolumePart.IsTop(top) ? orphans.Find(one => one.Manifest.IsOf(top))?.Manifest : null;
+        return VolumePart.IsTop(top) ? orphans.Find(one => one.Manifest.Snapshot != true && one.Manifest.IsOf(top))?.Manifest : null;
     }
 
     /// <returns>Null if this host backs the disk up.</returns>

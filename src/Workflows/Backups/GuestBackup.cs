@@ -110,7 +110,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         foreach (var disk in poolDisks)
         {
             // A disk that this run has not saved gets its newest backup.
-            var backup = catalog.All.Where(one => IsOf(one.Manifest, disk))
+            var backup = catalog.All.Where(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null))
                 .MaxBy(one => (IsNew(one), one.Disk.Alias == PortableXml.AliasOf(disk), Path.GetFullPath(one.Folder) == folder));
             if (backup is { Manifest: var manifest })
             {

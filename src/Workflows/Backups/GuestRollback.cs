@@ -11,7 +11,6 @@ namespace OvirtSpm.Workflows.Backups;
 sealed class GuestRollback(WorkflowContext context, GuestSource source)
 {
     readonly GuestArchive archive = source.Archive;
-    readonly Dictionary<string, VolumeReply> readOnlySuccessors = [];
     readonly string uuid = $"{source.Archive.Definition.Uuid}", name = source.Archive.Definition.Name;
     List<RestoreTarget> domains = [];
     string? key;
@@ -38,7 +37,6 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         // Verifying may have taken hours.
         silent = await ReadDomainsAsync(url);
-        await FindReadOnlySuccessorsAsync();
         var steps = archive.Disks.Select(disk => (Disk: disk, Plan: PlanOf(disk, silent, guest))).ToList();
         await RefuseSharedDisksAsync(steps.Select(step => step.Plan).OfType<RestorePlan.Replace>());
         await RequireSpaceAsync(steps, url);
@@ -98,7 +96,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
 
     RestorePlan? PlanOf(ArchivedDisk disk, string? silent, DefinitionReply guest)
     {
-        if (Completed(disk) is not null || readOnlySuccessors.ContainsKey(disk.Target))
+        if (Completed(disk) is not null)
         {
             return null;
         }
@@ -115,30 +113,12 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             && !archive.Disks.Any(disk => source.ManifestOf(disk)!.IsOf(top)));
         // A look at the backup under another name may have taken the lost disk's id.
         var hasOriginal = tops.Exists(top => backup.IsOf(top) && guest.Disks.Contains(top.Disk ?? top.Image));
-        return successor is null || hasOriginal ? backup : backup with { Image = successor.Image, Disk = successor.Disk };
-    }
-
-    /// <summary>A restored guest keeps a new disk that it reads under the former name and target.</summary>
-    async Task FindReadOnlySuccessorsAsync()
-    {
-        var writable = PortableXml.WritableDisks(archive.Definition).Select(disk => disk.Target);
-        var namesakes =
-            from disk in archive.Disks.ExceptBy(writable, disk => disk.Target)
-            let backup = source.ManifestOf(disk)!
-            from home in domains
-            from top in home.Volumes.Where(VolumePart.IsTop)
-            where top.Alias is not null && top.Alias == backup.Alias && top.Disk == top.Image && !backup.IsOf(top)
-            select (disk.Target, home, top);
-        foreach (var (target, home, top) in namesakes)
+        if (successor is null || hasOriginal)
         {
-            await using var node = context.Connect(home.Url!);
-            var users = await GuestLookup.ReadAsync(context, node, DiskSummary.Of(home.Volumes));
-            if (users.Any(user => user.Uuid == archive.Definition.Uuid && user.Disks.Contains(new(target, ReadOnly: true, top.Volume))))
-            {
-                context.Warn($"{target} ({top.Alias}) is read-only and is not rolled back");
-                readOnlySuccessors[target] = top;
-            }
+            return backup;
         }
+        context.Warn($"the guest's '{backup.Alias}' is not the disk that was backed up under that name, but gets the backup's content");
+        return backup with { Image = successor.Image, Disk = successor.Disk };
     }
 
     VolumeReply? Completed(ArchivedDisk disk) => domains.SelectMany(domain => domain.Volumes).FirstOrDefault(volume =>
@@ -217,7 +197,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                 };
                 restored[disk.Target] = await restore.ExecuteAsync(plan, HomeOf(disk, plan, url));
             }
-            else if ((Completed(disk) ?? readOnlySuccessors.GetValueOrDefault(disk.Target)) is { } volume)
+            else if (Completed(disk) is { } volume)
             {
                 restored[disk.Target] = volume;
             }

@@ -34,7 +34,17 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             context, async () => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false));
         var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, origins);
         context.Note($"restoring {stored.File}");
-        return new GuestSource(context, catalog, stored, archive);
+        // All of a guest's archives share a read-only disk's backup, so its loss must not block them.
+        var usable = archive.Disks.ToList();
+        foreach (var disk in archive.Disks.Where(disk => archive.Definition.Disks.Any(one => one.Target == disk.Target && one.ReadOnly)))
+        {
+            if (await GuestArchives.DiskProblemAsync(stored with { Disks = [disk] }, catalog, readsData: true, context.Stop) is { } problem)
+            {
+                context.Warn($"the read-only disk {problem}");
+                usable.Remove(disk);
+            }
+        }
+        return new GuestSource(context, catalog, stored with { Disks = usable }, archive with { Disks = usable });
     }
 
     /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>
@@ -105,6 +115,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             }
             if (restored.TryGetValue(disk.Target, out var volume))
             {
+                WarnOfAge(disk);
                 source.ReplaceAttributes(new XAttribute("image", volume.Image));
                 source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
             }
@@ -128,16 +139,19 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         }
     }
 
+    void WarnOfAge(DomainDisk restored)
+    {
+        var times = archive.Disks.ToDictionary(disk => disk.Target, disk => ManifestOf(disk)?.Taken);
+        if (restored.ReadOnly && times.GetValueOrDefault(restored.Target) is { } taken && taken < times.Values.Max())
+        {
+            context.Warn($"the read-only disk {restored.Target} is from {taken:yyyy-MM-dd HH:mm:ss} UTC, and lacks any later changes");
+        }
+    }
+
     /// <summary>H13: compares the times, because equal checkpoint names do not prove one instant.</summary>
     void WarnOfInstants()
     {
         var writable = PortableXml.WritableDisks(archive.Definition).Select(disk => disk.Target);
-        var newest = archive.Disks.Max(disk => ManifestOf(disk)?.Taken);
-        foreach (var disk in archive.Disks.ExceptBy(writable, disk => disk.Target).Where(disk => ManifestOf(disk)!.Taken < newest))
-        {
-            context.Warn($"the backup of the read-only disk {disk.Target} is from {ManifestOf(disk)!.Taken:yyyy-MM-dd HH:mm:ss} UTC, "
-                + "and lacks any later changes");
-        }
         var backups = archive.Disks.IntersectBy(writable, disk => disk.Target).ToDictionary(disk => disk.Target, disk => ManifestOf(disk)!);
         if (backups.Values.DistinctBy(backup => backup.Taken).Count() < 2)
         {

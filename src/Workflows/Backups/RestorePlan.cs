@@ -47,10 +47,6 @@ abstract record RestorePlan
         {
             obstacle ??= "it has another name, and the original's domain is not attached";
         }
-        if (backup.Snapshot == true && !inPlace)
-        {
-            obstacle ??= "the backup is of a snapshot";
-        }
         return obstacle is null ? Recreate.Of(backup, alias, volumes) : new NewDisk(obstacle);
     }
 
@@ -58,7 +54,14 @@ abstract record RestorePlan
     /// <returns>Why the restored disk cannot have the original's id, or null.</returns>
     public static string? ObstacleToId(BackupManifest backup, List<VolumeReply> volumes, string? silent)
     {
-        if (volumes.Find(one => backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
+        if (backup.Snapshot == true)
+        {
+            return "the backup is of a snapshot";
+        }
+        // Guests address a snapshot by its volume's UUID. Only a branch has the UUID of its own first volume as its id.
+        var id = backup.Disk ?? backup.Image;
+        bool HasAddress(VolumeReply one) => one.Volume == id && one.Image != id && (one.Image != backup.Image || one.Disk == one.Image);
+        if (volumes.Find(one => HasAddress(one) || backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
         {
             return $"'{there.Alias ?? there.Volume}' has the original's image UUID";
         }

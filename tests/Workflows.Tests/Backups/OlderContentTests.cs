@@ -10,7 +10,7 @@ public sealed class OlderContentTests
     public async Task The_backup_of_a_snapshot_does_not_stand_for_its_disk()
     {
         await using var world = await BackupWorld.StartAsync();
-        await world.AddGuestAsync("vm", 0, 0);
+        var merged = (await world.DisksAsync(await world.AddGuestAsync("vm", 0, 0)))[1].Top;
         var context = new TestCommand(world.Nodes).Context;
         await using var client = context.Connect(world.Nodes[0].Url);
         await new DiskRunner(context, client).RunAsync(new SnapshotDiskRequest("old") { Disk = "vm-1" });
@@ -19,10 +19,11 @@ public sealed class OlderContentTests
 
         var source = await GuestSource.FindAsync(context, world.Backups, "vm", null, null);
         Assert.Equal("vda", Assert.Single(source.Archive.Disks).Target);
+        Assert.Empty(world.Catalog.Of(world.Catalog.DiskOf(merged)));
     }
 
     [Fact]
-    public async Task The_earlier_backup_of_a_read_only_disk_is_named_and_its_restored_disk_survives_a_rollback()
+    public async Task The_earlier_backup_of_a_read_only_disk_is_named_and_its_loss_blocks_no_restore()
     {
         await using var world = await BackupWorld.StartAsync();
         var (guest, other) = (await world.AddGuestAsync("vm", 0), await world.AddGuestAsync("maps", 0));
@@ -37,8 +38,8 @@ public sealed class OlderContentTests
         await world.RestoreAsync("vm", null);
         Assert.Contains(world.Notes, note => note.Contains("lacks any later changes"));
 
-        world.Guests[0].Snapshots.Add((await world.TopsAsync()).Values.Single(one => one.Top.Alias == "maps-0").Top.Volume);
-        await world.RollBackAsync("vm");
-        await world.AssertDisksAsync("maps-0", "vm-0");
+        Directory.Delete($"{world.Backups}/jan", recursive: true);
+        await world.RestoreAsync("vm", "copy");
+        Assert.Contains(world.Notes, note => note.Contains("the read-only disk sr cannot be restored"));
     }
 }

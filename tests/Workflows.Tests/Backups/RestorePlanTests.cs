@@ -43,6 +43,14 @@ public sealed class RestorePlanTests
             expected, Outcome(() => RestorePlan.For(Manifest(db) with { Domain = "far" }, alias, inPlace, null, [TargetOf(state)], null)));
 
     [Fact]
+    public void A_backup_does_not_take_the_address_of_another_volume() =>
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Disk = db.Volume }, null, false, null, [Target(db)], null));
+
+    [Fact]
+    public void The_backup_of_a_snapshot_does_not_recreate_its_disk_in_place() =>
+        Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db) with { Snapshot = true }, null, true, null, [Target()], null));
+
+    [Fact]
     public void The_backup_of_a_snapshot_does_not_get_the_id_of_its_lost_disk() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Snapshot = true }, null, false, null, [Target()], null));
 
