@@ -99,7 +99,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             {
                 var writer = withWriters && !disk.ReadOnly && await disks.Peers.WriterAsync(top.Uuid) is { } id
                     ? (await disks.Peers.NameAsync(id)).Called : null;
-                found.Add(new(disk.Target, $"{Portable(disk, top, all)}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
+                found.Add(
+                    new(disk.Target, $"{Portable(disk, top, all)}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
             }
         }
         return found;
