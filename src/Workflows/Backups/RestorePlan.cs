@@ -27,6 +27,11 @@ abstract record RestorePlan
             return found;
         }
         var obstacle = ObstacleToId(backup, volumes, silent);
+        // A snapshot's content becomes the disk's only if the user names that disk.
+        if (backup.Snapshot == true && (!inPlace || alias is null))
+        {
+            obstacle ??= "the backup is of a snapshot";
+        }
         if (inPlace && obstacle is not null)
         {
             throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and {obstacle}. "
@@ -54,10 +59,6 @@ abstract record RestorePlan
     /// <returns>Why the restored disk cannot have the original's id, or null.</returns>
     public static string? ObstacleToId(BackupManifest backup, List<VolumeReply> volumes, string? silent)
     {
-        if (backup.Snapshot == true)
-        {
-            return "the backup is of a snapshot";
-        }
         // Guests address a snapshot by its volume's UUID. Only a branch has the UUID of its own first volume as its id.
         var id = backup.Disk ?? backup.Image;
         bool HasAddress(VolumeReply one) => one.Volume == id && one.Image != id && (one.Image != backup.Image || one.Disk == one.Image);
