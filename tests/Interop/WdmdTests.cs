@@ -64,7 +64,8 @@ public sealed class WdmdTests
         Assert.Null(watchdog.Feed(Now + TimeSpan.FromSeconds(12)));
         // Closed without the magic byte: from here the device counts down, and no call stops it.
         await daemon.UntilAsync("it stops feeding", () => daemon.Log.Contains("closed unclean", StringComparison.Ordinal));
-        Assert.Equal("close", daemon.DeviceCalls[^1]);
+        // wdmd writes that line before it closes the device.
+        await daemon.UntilAsync("it closes the device", () => daemon.DeviceCalls[^1] == "close");
         Assert.Null(watchdog.Feed(Now + Minute));
         await daemon.UntilAsync("a renewal in time opens it again", () => daemon.DeviceCalls[^1] == "keepalive");
         watchdog.Disarm();
