@@ -33,7 +33,10 @@ public sealed class FullShareTests : IDisposable
         {
             Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 128 * MiB, "raw", null, Preallocate: true)))).Code);
 
-            File.WriteAllBytes(Path.Combine(mounted, "fill"), new byte[(await spm.Domain.Share.SpaceAsync()).FreeBytes]);
+            using (var filler = File.OpenHandle(Path.Combine(mounted, "fill"), FileMode.CreateNew, FileAccess.Write))
+            {
+                Assert.Throws<IOException>(() => RandomAccess.Write(filler, new byte[64 * MiB], 0));
+            }
             Assert.Equal(RefusalCode.NoSpace, (await Assert.ThrowsAsync<Refusal>(() => spm.CreateAsync(parent: "disk"))).Code);
             Assert.Null(spm.Term.Fence.ClosedBecause);
 
