@@ -100,7 +100,8 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
             return;
         }
         throw Refusal.Conflict($"{(isFile ? "the file's" : "this host's")} definition of guest '{now.Name}' is older than the pool's. "
-            + $"Edit a copy of {Path.Combine(folder.Location, now.Name)}.xml, and register that with --file.");
+            + $"Edit a copy of {Path.Combine(folder.Location, now.Name)}.xml, and register that with --file. "
+            + "A file without the <spm:revision> element in its <metadata> replaces any revision.");
     }
 
     /// <summary>H12: keeps a definition that changes. The origins and disks that it has supplied become part of the record.</summary>
