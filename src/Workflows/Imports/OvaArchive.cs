@@ -46,7 +46,7 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
                 Warn($"'{disk.File}' in {name} is a snapshot, so the disk lacks the changes that were made after it");
             }
             hasNamesake = disks.Exists(other => other.File == disk.File && other.Href != disk.Href);
-            var manifest = IsUnpacked ? ManifestBeside() : OfType(".mf").FirstOrDefault().Value;
+            var manifest = IsUnpacked ? ManifestBeside() : ManifestMember();
             using var extracted = new SparseFile(target, $"{disk.File} in {name}", sizeBytes);
             await CopyAsync(disk, manifest, extracted);
             return disk;
@@ -125,12 +125,12 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         {
             throw new InvalidDataException($"its disk '{disk.File}' has {length} of {disk.FileBytes} bytes");
         }
-        if (disk is { Format: DiskFormat.Raw, IsCompressed: false } && length < disk.LeastCapacityBytes)
-        {
-            Warn($"'{disk.File}' in {name} has {length} bytes, which is less than the descriptor states. It may be truncated");
-        }
         var unpacking = new Unpacking(content, $"{disk.File} in {name}", checksum, read => progress.Report((double)read / length), stop);
         await (disk.IsCompressed ? unpacking.DecompressAsync(target) : unpacking.WriteAsync(target, mayBeCompressed: false));
+        if (disk.Format == DiskFormat.Raw && target.Length < disk.LeastCapacityBytes)
+        {
+            Warn($"'{disk.File}' in {name} has {target.Length} bytes, which is less than the descriptor states. It may be truncated");
+        }
     }
 
     async Task<Checksum?> ChecksumAsync(Stream? manifest, string href)
@@ -173,6 +173,14 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
         };
         memberFolder = key[..(key.LastIndexOf('/') + 1)];
         return content;
+    }
+
+    /// <summary>Prefers the manifest with the descriptor's name. An empty one counts, so that the missing checksum is reported.</summary>
+    Stream? ManifestMember()
+    {
+        var expected = Path.ChangeExtension(OfType(".ovf")[0].Key, ".mf");
+        var own = members.Keys.FirstOrDefault(key => key.Equals(expected, StringComparison.OrdinalIgnoreCase));
+        return own is null ? OfType(".mf").FirstOrDefault().Value : members[own] ?? Stream.Null;
     }
 
     Stream? ManifestBeside()

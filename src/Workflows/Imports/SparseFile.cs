@@ -20,6 +20,8 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
     readonly SafeFileHandle file = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite);
     long length;
 
+    public long Length => length;
+
     public GrowingFile Reader => field ??= new GrowingFile(file);
 
     public void Append(byte[] piece, int count)

@@ -77,6 +77,26 @@ public sealed class OvaArchiveTests : IDisposable
         Assert.Contains(words, refusal?.Message ?? said);
     }
 
+    [Theory]
+    [InlineData("", "SHA1(d.img)= aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "has the checksum")]
+    [InlineData("", "", "is not verified")]
+    [InlineData("capacity='6'", "", "has 4 bytes")]
+    public async Task A_compressed_disk_is_checked_against_its_own_manifest_and_its_capacity(string capacity, string manifest, string words)
+    {
+        var (archive, said) = ($"{root}/vm.ova", "");
+        var descriptor = $"<Envelope><File id='0' href='d.img' compression='gzip'/><Disk fileRef='0' {capacity}/></Envelope>";
+        await File.WriteAllTextAsync($"{root}/vm.ovf", descriptor);
+        await File.WriteAllTextAsync($"{root}/vm.mf", manifest);
+        var script = $"cd {root}; echo text >other.mf; printf data | gzip >d.img; tar -cf vm.ova vm.ovf other.mf vm.mf d.img";
+        using var packing = System.Diagnostics.Process.Start("sh", ["-c", script]);
+        await packing.WaitForExitAsync();
+        var package = new OvaArchive(archive, archive, null, new Progress<double>(), default) { Warn = text => said += text };
+
+        var refusal = await Record.ExceptionAsync(() => package.ExtractAsync($"{root}/disk", 1 << 20));
+
+        Assert.Contains(words, refusal?.Message ?? said);
+    }
+
     [Fact]
     public async Task The_rest_of_a_disk_in_a_later_tar_volume_is_refused()
     {
