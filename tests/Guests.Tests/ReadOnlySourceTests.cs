@@ -20,35 +20,37 @@ public sealed class ReadOnlySourceTests : IDisposable
     public void Dispose() => site.Dispose();
 
     [Theory]
-    [InlineData("db@monday", "db@monday", true)]
-    [InlineData("db@monday", "renamed@monday", true)]
-    [InlineData("db@v1.2", $"{LongName}@v1.2", true)]
-    [InlineData("db@monday", "db@tuesday", false)]
-    [InlineData("db@monday", "db", false)]
-    [InlineData("golden", "golden", true)]
-    [InlineData("golden", "db", false)]
-    [InlineData("db@v1.2", "db@v1_2", false)]
-    [InlineData($"{LongName}@monday", $"{LongName}@tuesday", false)]
-    public void A_snapshot_is_found_only_while_its_volume_has_its_name(string defined, string now, bool isFound)
+    [InlineData("db@monday")]
+    [InlineData("db@v1.2")]
+    [InlineData("db@1700000000")]
+    [InlineData("golden")]
+    [InlineData($"{LongName}@monday")]
+    public void A_snapshot_keeps_its_readers_through_a_rename_but_not_through_a_merge(string alias)
     {
-        var (before, after) = (Chain(defined, "db"), now == "db" ? Chain(now) : Chain(now, "db"));
-        var alias = SourceLabel.AliasOf(before[0]);
-        var portable = new DomainDisk(XElement.Parse($"<disk><source image='{before[0].Uuid}' alias='{alias}'/><readonly/></disk>"));
+        var (before, renamed) = (Chain(alias, "db"), Chain("db@keep", "db"));
+        var readers = ElementsOf(before);
+        var portable = Portable(alias + SourceLabel.SuffixOf(before[0]));
 
-        Assert.All(ElementsOf(before), disk => Assert.Equal(isFound ? after[0] : null, DomainDisks.TopOf(disk, after)));
-        Assert.Equal(!isFound, SourceLabel.NamesOtherSnapshot(portable, before[0].Uuid, after[0]));
+        Assert.All(readers, disk => Assert.Equal(renamed[0], DomainDisks.TopOf(disk, renamed)));
+        Assert.False(SourceLabel.NamesOtherSnapshot(portable, before[0].Uuid, renamed[0]));
+
+        // The upper volume is a snapshot with the same name and time, or the disk.
+        foreach (var merged in before.Select(upper => before[0] with { Slot = before[0].Slot!.MergedWith(upper.Slot!) }))
+        {
+            Assert.All(readers, disk => Assert.Null(DomainDisks.TopOf(disk, [merged])));
+            Assert.True(SourceLabel.NamesOtherSnapshot(portable, merged.Uuid, merged));
+        }
     }
 
-    [Fact]
-    public void A_renamed_snapshot_keeps_its_readers_until_it_is_merged()
+    [Theory]
+    [InlineData("db@monday")]
+    [InlineData("db@1700000000")]
+    public void A_definition_without_a_time_is_refused_only_if_its_snapshot_has_become_the_disk(string alias)
     {
-        var (readers, chain) = (ElementsOf(Chain("db@monday", "db")), Chain("db@keep", "db"));
+        var (renamed, merged) = (Chain("golden", "db")[0], Chain("db")[0]);
 
-        chain[0] = chain[0] with { Slot = chain[0].Slot!.WithFormerNames(["monday", "old"]) };
-        Assert.All(readers, disk => Assert.Equal(chain[0], DomainDisks.TopOf(disk, chain)));
-
-        var merged = chain[0] with { Slot = chain[0].Slot!.MergedWith(chain[1].Slot!.WithFormerNames(["monday"])) };
-        Assert.All(readers, disk => Assert.Null(DomainDisks.TopOf(disk, [merged])));
+        Assert.False(SourceLabel.NamesOtherSnapshot(Portable(alias), renamed.Uuid, renamed));
+        Assert.True(SourceLabel.NamesOtherSnapshot(Portable(alias), merged.Uuid, merged));
     }
 
     [Fact]
@@ -58,6 +60,22 @@ public sealed class ReadOnlySourceTests : IDisposable
 
         Assert.All(ElementsOf(Chain("db")), disk => Assert.Equal(after[1], DomainDisks.TopOf(disk, after)));
     }
+
+    [Fact]
+    public void A_node_names_the_top_that_an_element_reaches_through_the_UUID_of_a_snapshot()
+    {
+        var (lower, top) = ($"{Guid.NewGuid()}", $"{Guid.NewGuid()}");
+        site.World.Await(site.World.Spm.CallAsync(async node =>
+        {
+            await node.AskAsync(new CreateVolumeRequest(lower, null, 1 << 20, "cow", "db"));
+            return await node.AskAsync(new CreateVolumeRequest(top, null, 0, "cow", null, Parent: lower));
+        }));
+        var xml = GuestSite.Xml("", lower).Replace("<source ", $"<readonly/><source disk='{lower}' ", StringComparison.Ordinal);
+
+        Assert.Equal(top, Assert.Single(site.Step(site.World.Spm, DefinitionAction.Sources, xml).Disks!).Volume);
+    }
+
+    static DomainDisk Portable(string alias) => new(XElement.Parse($"<disk><source alias='{alias}'/><readonly/></disk>"));
 
     /// <summary>The volumes of one image, from the base up.</summary>
     VolumeInfo[] Chain(params string[] aliases)

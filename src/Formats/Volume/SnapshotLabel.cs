@@ -20,7 +20,7 @@ public static class SnapshotLabel
     /// <summary>The start of the name of the content that a restore has replaced.</summary>
     public const string Replaced = "replaced-";
 
-    private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING", FormerNamesKey = "SpmFormerNames";
+    private const string TimeKey = "SPM_SNAPSHOT", MergingKey = "SPM_MERGING";
 
     public static bool IsSnapshot(this VolumeSlot slot) => slot.Other(TimeKey) is not null;
 
@@ -39,20 +39,6 @@ public static class SnapshotLabel
 
     public static VolumeSlot WithMerging(this VolumeSlot slot, bool isMerging) => slot.WithOther(MergingKey, isMerging ? "1" : null);
 
-    /// <summary>The names by which guests may still know a renamed snapshot. A merge discards them.</summary>
-    public static string[] FormerNames(this VolumeSlot? slot) =>
-        $"{DescriptionFields.Get(slot?.Description, FormerNamesKey)}".Split('@', StringSplitOptions.RemoveEmptyEntries);
-
-    public static VolumeSlot WithFormerNames(this VolumeSlot slot, string[] names)
-    {
-        if (slot.FormerNames().SequenceEqual(names))
-        {
-            return slot;
-        }
-        var text = names is [] ? null : string.Join('@', names);
-        return slot with { Description = DescriptionFields.Set(slot.Description, FormerNamesKey, text) };
-    }
-
     /// <summary>The description of a disk's snapshot.</summary>
     public static string Describe(VolumeSlot disk, string name) => DiskAlias.Describe($"{disk.Alias ?? disk.Image.ToString()[..8]}@{name}");
 
@@ -64,7 +50,10 @@ public static class SnapshotLabel
     /// </summary>
     /// <remarks>A named parent keeps its name, but becomes the disk that was merged into it.</remarks>
     public static VolumeSlot MergedWith(this VolumeSlot lower, VolumeSlot upper) =>
-        (lower.IsSnapshot() ? lower.WithOther(TimeKey, upper.Other(TimeKey)) with { Description = upper.Description } : lower)
-            .WithFormerNames([])
+        (lower.IsSnapshot() ? lower.WithOther(TimeKey, MergedTime(lower, upper)) with { Description = upper.Description } : lower)
             .WithMerging(false).WithProtection(lower.IsProtected() || upper.IsProtected()).WithDiskId(upper.DiskId() ?? lower.DiskId());
+
+    /// <summary>Guests recognize a merge by the time, so it also advances if both snapshots were taken in one second.</summary>
+    private static string? MergedTime(VolumeSlot lower, VolumeSlot upper) =>
+        upper.TakenAt() <= lower.TakenAt() ? $"{lower.TakenAt() + 1}" : upper.Other(TimeKey);
 }

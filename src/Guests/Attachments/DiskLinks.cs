@@ -34,7 +34,11 @@ sealed partial class DiskLinks(string folder, string store)
 
     string? StateProblem => StateDirectory.Problem(Path.GetDirectoryName(store)!);
 
-    public static string NameOf(Guid disk, VolumeInfo volume) => $"{SourceLabel.PathNameOf(volume)}.{disk}";
+    public static string NameOf(Guid disk, VolumeInfo volume)
+    {
+        var name = string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64));
+        return $"{Unsafe().Replace(name, "_")}{SourceLabel.SuffixOf(volume)}.{disk}";
+    }
 
     /// <returns>
     /// The UUID in a link name, and whether the name is a disk's (NAME.UUID) or a volume's (UUID); null if it is neither.
@@ -238,4 +242,7 @@ sealed partial class DiskLinks(string folder, string store)
 
     [GeneratedRegex(@"/\.\./([0-9a-f-]{36})(?=/)")]
     private static partial Regex Detour();
+
+    [GeneratedRegex("[^A-Za-z0-9_@-]")]
+    private static partial Regex Unsafe();
 }

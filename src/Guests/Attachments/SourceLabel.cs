@@ -1,6 +1,4 @@
-using System.Buffers.Binary;
-using System.Security.Cryptography;
-using System.Text;
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -8,81 +6,62 @@ namespace OvirtSpm.Guests.Attachments;
 /// <summary>Records in a guest's definition what a read-only source stands for.</summary>
 /// <remarks>
 /// A volume's UUID does not say that: a snapshot freezes the disk's volume, and a merge writes newer data into a snapshot's volume.
+/// The snapshot's time does, because a merge changes it and a rename does not.
 /// <code>
-/// DISK@SNAPSHOT         the start of a permanent path, and the alias in a registered definition
-/// DISK@SNAPSHOT@CODE    the start of a path that cannot hold the exact name
-/// VOLUME:CODE           an NBD export name; the server takes the code for a size limit, which no disk reaches
+/// ALIAS@@TIME    the start of a snapshot's permanent path, and its alias in a registered definition
+/// VOLUME:CODE    an NBD export name; the server takes the code for a size limit, which no disk reaches
 /// </code>
 /// </remarks>
 static partial class SourceLabel
 {
-    const int LongestPathName = 64, SectorBits = 12;
-    const long FirstCode = 1L << 62;
+    const long DiskCode = 1L << 62, CodeStep = 4096, FirstTimeCode = DiskCode + CodeStep;
 
-    /// <summary>Stands for the current content of the volume's disk.</summary>
-    public static string Disk { get; } = $"{FirstCode}";
-
-    /// <summary>The part of a permanent path before the UUID.</summary>
-    public static string PathNameOf(VolumeInfo volume)
-    {
-        var name = Plain(volume);
-        return volume.Slot?.IsSnapshot() == true && name != AliasOf(volume) ? $"{name}@{CodeOf(SnapshotLabel.NameOf(volume))}" : name;
-    }
-
-    /// <summary>The alias for a registered definition. A snapshot may have been renamed to one without '@'.</summary>
-    public static string? AliasOf(VolumeInfo volume) =>
-        volume.Slot?.IsSnapshot() == true && After('@', volume.Alias) is null ? $"@{SnapshotLabel.NameOf(volume)}" : volume.Alias;
+    /// <returns>What follows the alias; empty unless the volume is a snapshot.</returns>
+    public static string SuffixOf(VolumeInfo volume) => volume.Slot?.TakenAt() is { } time ? $"@@{time}" : "";
 
     public static string ExportNameOf(VolumeInfo volume, DiskMap disks) => disks.PartOf(volume) switch
     {
-        DiskPart.Top => $"{volume.Uuid}:{Disk}",
-        _ when volume.Slot?.IsSnapshot() == true => $"{volume.Uuid}:{CodeOf(SnapshotLabel.NameOf(volume))}",
+        DiskPart.Top => $"{volume.Uuid}:{DiskCode}",
+        _ when volume.Slot?.TakenAt() is { } time => $"{volume.Uuid}:{FirstTimeCode + (time * CodeStep)}",
         _ => $"{volume.Uuid}",
     };
 
-    /// <returns>The label of a read-only element in any of its forms; null if it has none.</returns>
-    public static string? Of(DomainDisk disk)
-    {
-        if (!disk.ReadOnly || disk.Element.Element("source") is not { } source)
-        {
-            return null;
-        }
-        return disk.Layers switch
-        {
-            [] => After('@', (string?)source.Attribute("alias")),
-            [{ Type: "network" }, ..] => After(':', (string?)source.Attribute("name")),
-            [var top, ..] => After('@', Path.GetFileNameWithoutExtension(top.Path)),
-        };
-    }
+    /// <summary>Whether an NBD element stands for the current content of its volume's disk.</summary>
+    public static bool FollowsDisk(DomainDisk disk) => CodeOf(disk) == DiskCode;
 
     /// <summary>Whether the element was written for a snapshot that the volume does not hold.</summary>
     /// <param name="id">The UUID in the element. An image's UUID names a disk, whose alias may contain '@' too.</param>
     public static bool NamesOtherSnapshot(DomainDisk disk, Guid? id, VolumeInfo volume)
     {
-        if (Of(disk) is not { } label || label == Disk || id == volume.Slot?.Image)
+        if (!disk.ReadOnly || volume.Slot is not { } slot || id == slot.Image)
         {
             return false;
         }
-        var names = volume.Slot.FormerNames().ToList();
-        if (volume.Slot?.IsSnapshot() == true || After('@', volume.Alias) is not null)
+        if (TimeOf(disk) is { } time)
         {
-            names.Add(SnapshotLabel.NameOf(volume));
+            return time != slot.TakenAt();
         }
-        // Version 1.1.0 put no code into a path.
-        return label != After('@', Plain(volume)) && !names.Exists(name => label == PlainText.Xml(name) || label == CodeOf(name));
+        // Version 1.1.0 recorded only the name, which may have changed. It proves a merge only if the volume has become a disk.
+        return HasAtSign(NameOf(disk)) && !HasAtSign(volume.Alias) && slot.Role == VolumeRole.Leaf && !slot.IsSnapshot();
     }
 
-    static string CodeOf(string snapshot)
-    {
-        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(snapshot));
-        return $"{FirstCode + ((BinaryPrimitives.ReadUInt32BigEndian(hash) + 1L) << SectorBits)}";
-    }
+    public static string WithoutSuffix(string alias) => Suffix().Replace(alias, "");
 
-    static string Plain(VolumeInfo volume) =>
-        Unsafe().Replace(string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(LongestPathName)), "_");
+    static long? TimeOf(DomainDisk disk) => CodeOf(disk) is >= FirstTimeCode and var code
+        ? (code - FirstTimeCode) / CodeStep
+        : Number(Suffix().Match(NameOf(disk) ?? "").Groups[1].Value);
 
-    static string? After(char separator, string? text) => text?.Split(separator) is [_, .., var last] ? last : null;
+    static long? CodeOf(DomainDisk disk) => SourceOf(disk, "name")?.Split(':') is [_, var code] ? Number(code) : null;
 
-    [GeneratedRegex("[^A-Za-z0-9_@-]")]
-    private static partial Regex Unsafe();
+    static string? NameOf(DomainDisk disk) =>
+        disk.Layers is [var top, ..] ? Path.GetFileNameWithoutExtension(top.Path) : SourceOf(disk, "alias");
+
+    static string? SourceOf(DomainDisk disk, string attribute) => (string?)disk.Element.Element("source")?.Attribute(attribute);
+
+    static bool HasAtSign(string? name) => name?.Contains('@', StringComparison.Ordinal) == true;
+
+    static long? Number(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    [GeneratedRegex(@"@@([0-9]+)\z")]
+    private static partial Regex Suffix();
 }

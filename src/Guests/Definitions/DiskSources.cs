@@ -125,7 +125,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     }
 
     /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>
-    static string? AliasInXml(VolumeInfo top) => SourceLabel.AliasOf(top) is { } alias ? PlainText.Xml(alias) : null;
+    static string? AliasInXml(VolumeInfo top) => top.Alias is { } alias ? PlainText.Xml(alias) : null;
 
     static bool MayBeInPool(DomainDisk disk) =>
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
@@ -150,7 +150,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
         var source = new XElement("source", element.Elements("source").Elements("seclabel"), DomainEditor.ContentOptionsOf(disk));
         source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
-        source.SetAttributeValue("alias", AliasInXml(top));
+        // Earlier releases would take an attribute of its own for an edit, but they ignore the alias.
+        source.SetAttributeValue("alias", AliasInXml(top) + SourceLabel.SuffixOf(top) is { Length: > 0 } alias ? alias : null);
         if (!disk.ReadOnly && id != top.Slot!.Image)
         {
             source.SetAttributeValue("branch", "yes");

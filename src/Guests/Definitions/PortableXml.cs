@@ -29,7 +29,8 @@ static class PortableXml
     public static bool IsBranchWithoutId(DomainDisk disk) =>
         disk.Element.Element("source") is { } source && source.Attribute("branch") is not null && source.Attribute("disk") is null;
 
-    public static string? AliasOf(DomainDisk disk) => (string?)disk.Element.Element("source")?.Attribute("alias");
+    public static string? AliasOf(DomainDisk disk) =>
+        disk.Element.Element("source")?.Attribute("alias") is { } alias ? Attachments.SourceLabel.WithoutSuffix(alias.Value) : null;
 
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>
         domain.Disks.Where(disk => !disk.ReadOnly && ImageOf(disk) is not null);

@@ -142,7 +142,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
 
     static VolumeInfo? ReadOnlySourceOf(PoolDisk disk, Guid? address, VolumeInfo volume, DiskMap disks)
     {
-        if (SourceLabel.Of(disk.Xml) == SourceLabel.Disk && disks.PartOf(volume) is DiskPart.Snapshot or DiskPart.Retired)
+        if (SourceLabel.FollowsDisk(disk.Xml) && disks.PartOf(volume) is DiskPart.Snapshot or DiskPart.Retired)
         {
             return disks.TopOf(volume);
         }

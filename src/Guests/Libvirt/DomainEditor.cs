@@ -19,29 +19,31 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var top = GuestDisk.Usable(VolumeLookup.FindDisk(request.Disk ?? "", all, onlyReads), onlyReads, all);
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
         var stored = await StoredAsync(live.Uuid);
+        var map = DiskMap.Of(all);
         DomainDisk? Same(DomainXml? domain) =>
-            domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid)?.Xml;
+            domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all, map)?.Uuid == top.Uuid)?.Xml;
         DomainDisk? Drive(DomainXml? domain) => Same(domain)
-            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && NamesInAnyDomain(disk, top, DiskMap.Of(all)))
+            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && NamesInAnyDomain(disk, top, map))
             ?? domain?.Disks.FirstOrDefault(disk => request.Cdrom && disk.IsCdrom);
 
         if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))
         {
             throw Refusal.Conflict($"{same.Target} has an external snapshot, whose data would be lost. {MergeAdvice}");
         }
-        RefuseOtherKind(request, stored, Drive(stored));
-        RefuseOtherKind(request, live, Drive(live));
+        var (defined, plugged) = (Drive(stored), Drive(live));
+        RefuseOtherKind(request, live.Name, defined ?? plugged, isTransient: stored is null);
         var fresh = Element(top, all, onlyReads, null);
-        var known = (Drive(stored) ?? Drive(live))?.Element.Element("target");
+        var known = (defined ?? plugged)?.Element.Element("target");
         fresh.Element("target")!.ReplaceWith(known ?? FreeTarget(request.Cdrom, live, stored));
         fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
-        // A CD-ROM drive cannot be hot-plugged on IDE or SATA.
-        var isLive = live.IsRunning && (Drive(live) is not null || !request.Cdrom && Drive(stored) is not { IsCdrom: true });
+        // A CD-ROM drive cannot be hot-plugged on IDE or SATA, and a drive keeps its access mode until the next start.
+        var isCdrom = request.Cdrom || defined is { IsCdrom: true };
+        var isLive = live.IsRunning && (plugged is null ? !isCdrom : plugged.ReadOnly == onlyReads);
         if (isLive && Same(live) is null)
         {
-            var element = Drive(live) is { } drive ? Renewed(drive, fresh) : fresh;
+            var element = plugged is null ? fresh : Renewed(plugged, fresh);
             await attach(live, poolDisks.Of(live with { Disks = [new DomainDisk(element)] })[0], () =>
-                Virsh.RunAsync(Drive(live) is null ? "attach-device" : "update-device", $"{live.Uuid}", element, "--live", "--file"));
+                Virsh.RunAsync(plugged is null ? "attach-device" : "update-device", $"{live.Uuid}", element, "--live", "--file"));
         }
         else if (isLive && !live.HasOwnMonitor)
         {
@@ -49,16 +51,16 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
         if (stored is not null)
         {
-            await (Drive(stored) is { } old ? StoreAsync(stored, Renewed(old, fresh))
+            await (defined is not null ? StoreAsync(stored, Renewed(defined, fresh))
                 : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
         }
         return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
     }
 
     /// <param name="follow">Called after each change of the domain.</param>
-    /// <param name="release">Receives the running domain once the disk has left it.</param>
+    /// <param name="release">Called once the disk has left the running domain.</param>
     /// <exception cref="Refusal">The running guest has not released the disk.</exception>
-    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow, Func<DomainXml, Task> release)
+    public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow, Func<Task> release)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
@@ -87,13 +89,12 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             await RemoveAsync(plugged.Xml, "--live");
             // libvirt reports success after 5 s, whether or not the guest has reacted.
-            var after = await Virsh.CurrentAsync($"{live.Uuid}");
-            if (In(after) is not null)
+            if (In(await Virsh.CurrentAsync($"{live.Uuid}")) is not null)
             {
                 throw Refusal.Conflict($"the guest has not released {plugged.Xml.Target} yet. The disk was removed from its definition, "
                     + "and is detached when the guest releases it or stops.");
             }
-            await release(after);
+            await release();
         }
         await (stored is null ? follow(removed) : Task.CompletedTask);
         return removed;
@@ -114,6 +115,15 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             if ((disk.Names is not [(_, true)] || disk.Xml.IsTerminated) && DomainDisks.TopOf(disk, all) is { } top)
             {
                 await StoreAsync(stored, Current(disk, top, all));
+            }
+        }
+        // libvirt also rewrites a disk that is writable now, but read-only from the next start on.
+        foreach (var disk in poolDisks.Of(stored).Where(disk => disk is { Above: 0, Xml: { ReadOnly: true, IsCdrom: false } }))
+        {
+            var written = poolDisks.Of(await Virsh.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
+            if (DomainDisks.TopOf(disk, all) is { } top && written.Any(one => DomainDisks.TopOf(one, all) == top))
+            {
+                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: true, name: null), keepsOptions: true));
             }
         }
     }
@@ -208,19 +218,19 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         await Virsh.DefineAsync(stored);
     }
 
-    /// <summary>An existing drive keeps its device type, and also its access mode while the guest runs.</summary>
-    static void RefuseOtherKind(PlugDiskRequest request, DomainXml? domain, DomainDisk? drive)
+    /// <summary>An existing drive keeps its device type. Only a disk in a stored definition can change its access mode.</summary>
+    static void RefuseOtherKind(PlugDiskRequest request, string domain, DomainDisk? drive, bool isTransient)
     {
-        if (domain is null || drive is null)
+        if (drive is null)
         {
             return;
         }
         var changesMode = drive.ReadOnly != (request.ReadOnly || request.Cdrom);
-        if (request.Cdrom && !drive.IsCdrom || changesMode && (drive.IsCdrom || domain.IsRunning))
+        if (request.Cdrom && !drive.IsCdrom || changesMode && (drive.IsCdrom || isTransient))
         {
             var (mode, kind) = (drive.ReadOnly ? "read-only" : "writable", drive.IsCdrom ? "CD-ROM" : "disk");
-            throw Refusal.Conflict($"domain '{domain.Name}' has it as the {mode} {kind} {drive.Target}. To change that, first run "
-                + $"'spm guest detach {Shell.Word(domain.Name)} {Shell.Word(drive.Target)}'.");
+            throw Refusal.Conflict($"domain '{domain}' has it as the {mode} {kind} {drive.Target}. To change that, first run "
+                + $"'spm guest detach {Shell.Word(domain)} {Shell.Word(drive.Target)}'.");
         }
     }
 
@@ -235,7 +245,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             return false;
         }
         // R52: no guest follows content that a restore has replaced, even if its definition still names that volume.
-        if (!disk.ReadOnly || SourceLabel.Of(disk) == SourceLabel.Disk)
+        if (!disk.ReadOnly || SourceLabel.FollowsDisk(disk))
         {
             return disks.PartOf(top) == DiskPart.Top || disk.ReadOnly && disks.PartOf(top) == DiskPart.Template;
         }

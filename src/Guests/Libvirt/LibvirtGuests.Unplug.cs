@@ -8,12 +8,25 @@ sealed partial class LibvirtGuests
     public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request)
     {
         await definitions.RefreshAsync(request.Domain);
-        return await editor.UnplugAsync(request, definitions.FollowAsync, ReleaseBackingLayersAsync);
+        return await editor.UnplugAsync(request, definitions.FollowAsync, async () =>
+        {
+            // A concurrent hot-plug has an attachment before it has a drive, so it would look unplugged.
+            await plugging.WaitAsync();
+            try
+            {
+                await ReleaseBackingLayersAsync(request.Domain!);
+            }
+            finally
+            {
+                plugging.Release();
+            }
+        });
     }
 
     /// <summary>A snapshot that is also below another of the guest's disks stays open, so no poll shows that it was unplugged.</summary>
-    async Task ReleaseBackingLayersAsync(DomainXml running)
+    async Task ReleaseBackingLayersAsync(string domain)
     {
+        var running = await Virsh.CurrentAsync(domain);
         var (all, guest) = (await host.Volumes.ReadAsync(), LibvirtAddress.Of(running.Uuid));
         var tops = poolDisks.Of(running).Select(disk => DomainDisks.TopOf(disk, all)).OfType<VolumeInfo>().ToList();
         var below = tops.SelectMany(top => SnapshotList.ChainOf(top, all)).Select(layer => layer.Uuid).Except(tops.Select(top => top.Uuid));

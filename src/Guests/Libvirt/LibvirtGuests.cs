@@ -87,7 +87,7 @@ sealed partial class LibvirtGuests(
             plugged = await definitions.FollowAsync(plugged);
             if (plugged.Live && request.Cdrom)
             {
-                await ReleaseBackingLayersAsync(await Virsh.CurrentAsync(request.Domain!));
+                await ReleaseBackingLayersAsync(request.Domain!);
             }
             return plugged;
         }

@@ -82,21 +82,7 @@ sealed class ImageLabels(ImageWork work)
         }
     }
 
-    /// <summary>A snapshot keeps its newest former names for its guests, as far as they leave room for the mark of a live task.</summary>
-    static VolumeSlot Renamed(VolumeSlot slot, string alias)
-    {
-        var renamed = slot with { Description = DiskAlias.Rename(slot.Description, alias) };
-        if (!slot.IsSnapshot() || slot.Alias is null)
-        {
-            return renamed;
-        }
-        string[] names = [.. slot.FormerNames().Append(slot.Alias.Split('@')[^1]).Except([alias.Split('@')[^1]])];
-        while (names is not [] && !Fits(Live.SnapshotList.WhileMerged(renamed.WithFormerNames(names))))
-        {
-            names = names[1..];
-        }
-        return renamed.WithFormerNames(names);
-    }
+    static VolumeSlot Renamed(VolumeSlot slot, string alias) => slot with { Description = DiskAlias.Rename(slot.Description, alias) };
 
     public static bool Fits(VolumeSlot slot) => slot.Longest().Write(new byte[SlotGeometry.TextBytes]) == SlotError.None;
 }

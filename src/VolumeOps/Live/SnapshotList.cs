@@ -75,13 +75,10 @@ static class SnapshotList
                 $"disk '{disk.Alias ?? disk.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot.");
         }
         ImageWork.RefuseLongest(chain, What);
-        ImageWork.RefuseOverfull(disk, What, slot =>
-            WhileMerged(slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }));
+        // The slot text is longest when the volume is a snapshot that is being merged.
+        ImageWork.RefuseOverfull(disk, What, slot => new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, disk.Name).On(
+            slot.AsSnapshot(uint.MaxValue) with { Description = SnapshotLabel.Describe(slot, name) }).Longest());
     }
-
-    /// <summary>The slot text is longest when the volume is a snapshot that is being merged.</summary>
-    public static VolumeSlot WhileMerged(VolumeSlot snapshot) =>
-        new LiveMark(LiveKind.Pull, SpmLayout.Hosts, 0, $"{Guid.Empty}").On(snapshot).Longest();
 
     /// <summary>Requires that the volume is the top of a usable chain, and not a template.</summary>
     public static VolumeInfo Top(VolumeInfo disk, IReadOnlyList<VolumeInfo> all, string what)

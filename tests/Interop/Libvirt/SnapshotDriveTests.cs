@@ -18,7 +18,11 @@ public sealed class SnapshotDriveTests
             spm disk snapshot db tuesday; spm guest attach vm db@tuesday --cdrom; spm guest detach vm db@tuesday
             spm snapshot delete db keep; spm snapshot delete db tuesday
             """);
-        await pool.A.RefusedAsync("spm guest attach vm db --read-only", "writable disk vda");
+        // The definition must stand for the disk, although libvirt has rewritten the element for the live snapshot.
+        await pool.A.DoAsync("""
+            spm guest attach vm db --read-only; spm disk snapshot db wednesday
+            virsh dumpxml vm --inactive | grep -E "/db\.|:$((1 << 62))'"
+            """);
         await pool.A.RefusedAsync("spm guest attach vm db --cdrom", "spm guest detach vm vda");
         await pool.A.DoAsync("virsh destroy vm; spm guest detach vm vda; spm guest attach vm db --cdrom");
 
@@ -39,6 +43,6 @@ public sealed class SnapshotDriveTests
             spm guest attach vm trial --read-only; spm guest attach vm trial@first --read-only
             """);
 
-        Assert.Matches(@"(?s)vda .*/trial\..*vdb .*/trial@first\.", await pool.A.DoAsync("virsh domblklist vm"));
+        Assert.Matches(@"(?s)vda .*/trial\..*vdb .*/trial@first@@", await pool.A.DoAsync("virsh domblklist vm"));
     }
 }
