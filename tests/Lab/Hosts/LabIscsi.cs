@@ -54,18 +54,23 @@ internal sealed class LabIscsi(LabHost storage)
     /// <param name="noPathRetry">How many looks of five seconds I/O waits for that has no path.</param>
     public async Task LogInAsync(LabHost host, int noPathRetry)
     {
+        var manual = await File.ReadAllTextAsync(Clone.At("docs/luns.md"));
+        var settings = manual.Split("```").First(block => block.Contains("overrides {", StringComparison.Ordinal))
+            .Replace("no_path_retry 16", $"no_path_retry {noPathRetry}", StringComparison.Ordinal);
         await host.DoAsync($$"""
             set -e
             {{LabKernel.Load(LabKernel.Iscsi)}}
             ip addr add {{SecondOf(host)}}/24 dev eth0
-            mkdir -p /lib/systemd /lib/multipath /etc/multipath /etc/iscsi
+            mkdir -p /lib/systemd /lib/multipath /etc/multipath/conf.d /etc/iscsi
             cp -a {{Root}}/lib/udev /lib/
             cp -a {{Root}}/bin/udevadm /bin/
             cp -a {{Root}}/lib/systemd/systemd-udevd /lib/systemd/
             cp -a {{Root}}/lib/multipath/* /lib/multipath/
             cp {{Root}}/etc/iscsi/iscsid.conf /etc/iscsi/
             echo InitiatorName=iqn.2026-01.lab:{{host.Name}} >/etc/iscsi/initiatorname.iscsi
-            printf '%s\n' 'defaults {' ' polling_interval 5' ' max_polling_interval 5' ' user_friendly_names no' ' find_multipaths no' '}' 'overrides {' ' no_path_retry {{noPathRetry}}' '}' >/etc/multipath.conf
+            echo '{{settings}}' >/etc/multipath.conf
+            printf '%s\n' 'defaults {' ' max_polling_interval 5' ' user_friendly_names no' ' find_multipaths no' '}' \
+                >/etc/multipath/conf.d/lab.conf
             export LD_LIBRARY_PATH={{Libraries}}
             /lib/systemd/systemd-udevd --daemon
             udevadm trigger --action=add

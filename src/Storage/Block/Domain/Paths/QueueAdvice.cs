@@ -27,5 +27,7 @@ static class QueueAdvice
     };
 
     static string Remedy(LeaseTiming timing) =>
-        $"Set no_path_retry × polling_interval to {timing.Expiry.TotalSeconds:0} s in /etc/multipath.conf (with polling_interval 5: overrides {{ no_path_retry {Math.Max(1, (int)(timing.Expiry.TotalSeconds / 5))} }}, since multipathd's own settings for the array override its defaults), then 'multipathd reconfigure'.";
+        $"Set no_path_retry × polling_interval to {timing.Expiry.TotalSeconds:0} s in /etc/multipath.conf, then run "
+        + "'multipathd reconfigure'. With polling_interval 5, put "
+        + $"'no_path_retry {Math.Max(1, (int)(timing.Expiry.TotalSeconds / 5))}' on a line of its own in the section 'overrides'.";
 }
