@@ -140,7 +140,7 @@ internal static unsafe class DeviceOpening
         if ((status.Mode & Libc.S_IFMT) is not (Libc.S_IFBLK or Libc.S_IFREG))
         {
             throw new DeviceRefusedException(DeviceProblem.NotADevice,
-                $"{path} is neither a block device nor a regular file. Specify the LUN itself, such as /dev/mapper/<wwid>.");
+                $"{path} is neither a block device nor a regular file. Specify a file, or the LUN itself, such as /dev/mapper/<wwid>.");
         }
     }
 

@@ -74,7 +74,8 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
                 if (!uses.TryHold(volume.Uuid))
                 {
                     throw Refusal.Conflict(
-                        $"volume {volume.Name} is in use on the SPM's host; deactivate it first, or see 'spm task list'.");
+                        $"volume {volume.Name} is in use on the SPM's host; stop its guest or deactivate it first, or see 'spm task list'. "
+                        + "To export or copy a running guest's disk, use a snapshot of it.");
                 }
                 var mine = VolumeUser.Of(membership, volume.Uuid, VolumeUse.Work);
                 holds.Add(mine);

@@ -18,7 +18,9 @@ sealed class ExportTarget : IDisposable
     /// The temporary file, in a directory <c>.NAME.….part</c> next to the target. If the process is killed, the next export to the same
     /// name removes it.
     /// </summary>
-    public string Path => directory.At("disk");
+    /// <remarks>A VMDK's descriptor contains the name of its own file.</remarks>
+    public string Path => directory.At(
+        target.EndsWith(".vmdk", StringComparison.OrdinalIgnoreCase) ? System.IO.Path.GetFileName(target) : "disk");
 
     /// <exception cref="Refusal">The target cannot be written. This is checked before any data is read.</exception>
     public static ExportTarget At(string path, bool replace)

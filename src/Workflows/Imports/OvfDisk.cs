@@ -45,6 +45,9 @@ sealed record OvfDisk(string Href, DiskFormat Format, bool IsCompressed, bool Is
         var unit = (Value(disk, "capacityAllocationUnits") ?? "byte").Split(['*', '^'], StringSplitOptions.TrimEntries) switch
         {
             ["byte"] => 1,
+            ["MegaBytes"] => 1 << 20,
+            ["GigaBytes"] => 1 << 30,
+            ["byte", var text] when long.TryParse(text, out var factor) => factor,
             ["byte", "2", var text] when byte.TryParse(text, out var exponent) => Math.Pow(2, exponent),
             _ => (double?)null,
         };

@@ -58,7 +58,8 @@ sealed partial class StagedImage(WorkflowContext context, string typed, string f
         if (IsNeeded && await SourceHeader.WhyNotRawAsync(source.File, declared) is { } why)
         {
             source.Dispose();
-            throw Refusal.Conflict($"{name} was not imported as raw: {why}.");
+            var advice = format == "ova" ? $" That applies to its disk '{member?.Name}', so extract it with 'tar -xf' first." : "";
+            throw Refusal.Conflict($"{name} was not imported as raw: {why}.{advice}");
         }
         if (declared == DiskFormat.Raw && IsStillPacked() && source.Doubt is null && !await SourceHeader.IsPartitionedAsync(source.File))
         {

@@ -52,6 +52,8 @@ public sealed class OvaArchiveTests : IDisposable
     [InlineData("capacity='6'", 1)]
     [InlineData("capacity='1' capacityAllocationUnits='byte * 2^30'", 0)]
     [InlineData("capacity='2' capacityAllocationUnits='byte * 2^30'", 1)]
+    [InlineData("capacity='2' capacityAllocationUnits='byte * 1048576'", 1)]
+    [InlineData("capacity='2' capacityAllocationUnits='MegaBytes'", 1)]
     public async Task A_raw_disk_that_is_shorter_than_its_stated_capacity_causes_a_warning(string capacity, int expected)
     {
         List<string> warnings = [];

@@ -38,7 +38,8 @@ sealed class VolumeGroupWork(
                 var slot = volume.Tags.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. See 'spm domain check --lun'.");
                 holds.Add(await SlotHold.TryTakeAsync(maps, slot, generation)
                     ?? throw Refusal.Conflict(
-                        $"volume {volume.Name} is in use on the SPM's host; deactivate it first, or see 'spm task list'."));
+                        $"volume {volume.Name} is in use on the SPM's host; stop its guest or deactivate it first, or see 'spm task list'. "
+                        + "To export or copy a running guest's disk, use a snapshot of it."));
             }
             var table = await maps.ReadAllAsync();
             foreach (var volume in volumes)
