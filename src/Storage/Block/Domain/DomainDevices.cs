@@ -15,6 +15,9 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 
     readonly ConcurrentDictionary<LvmUuid, bool> failing = [];
 
+    /// <summary>Whether multipath has lost all paths of a device. While it queues, a read shows that only much later.</summary>
+    public Func<string, bool> HasNoPath { get; set; } = _ => false;
+
     /// <summary>Physical volumes whose extents this host can use.</summary>
     public IReadOnlyList<string> Seen =>
         [.. lun.Others.Seen.Append(first).Except(Short().Select(pv => pv.Uuid)).Select(pv => pv.ToString())];
@@ -26,7 +29,8 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 
     public void SetFailing(PhysicalVolume pv, bool fails) => failing[pv.Uuid] = fails;
 
-    public bool CanAllocateOn(PhysicalVolume pv) => Sees(pv) && !failing.GetValueOrDefault(pv.Uuid);
+    public bool CanAllocateOn(PhysicalVolume pv) =>
+        Sees(pv) && !failing.GetValueOrDefault(pv.Uuid) && (pv.Index == 0 || !HasNoPath(PathOf(pv)));
 
     /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
     public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));

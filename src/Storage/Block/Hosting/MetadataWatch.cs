@@ -80,7 +80,8 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         {
             return devices.CheckSizesAsync();
         }
-        return failing.TrueForAll(pv => reads[pv.Uuid].IsFaulted) ? devices.CheckFailureAsync() : Task.CompletedTask;
+        var hasFailed = failing.TrueForAll(pv => reads.GetValueOrDefault(pv.Uuid) is { IsFaulted: true });
+        return hasFailed ? devices.CheckFailureAsync() : Task.CompletedTask;
     }
 
     /// <summary>Reads all labels at once, so that a device that fails or hangs hides no other.</summary>

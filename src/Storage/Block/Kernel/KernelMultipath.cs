@@ -9,17 +9,13 @@ namespace OvirtSpm.Storage.Block.Kernel;
 sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
 {
     readonly Lazy<DeviceMapper?> mapper = new(DeviceMapper.TryOpen);
+    readonly Dictionary<string, string?> wwids = [];
 
     public MultipathMap? Find(string path)
     {
         try
         {
-            if (DeviceOpening.IdentityOf(path).Split(' ') is not ["device", var number])
-            {
-                return null;
-            }
-            return Sysfs.MultipathWwid($"/sys/dev/block/{number}") is { } wwid
-                && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
+            return WwidOf(path) is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
                 ? MultipathMap.Parse(state.Name, wwid, state.Table, state.Status, NameOf)
                 : null;
         }
@@ -30,6 +26,17 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
     }
 
     public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop) => daemon.QueueLimitAsync(map.Name, stop);
+
+    /// <summary>A new alias removes a map's path, while the node keeps the device open.</summary>
+    string? WwidOf(string path)
+    {
+        if (File.Exists(path))
+        {
+            wwids[path] = DeviceOpening.IdentityOf(path).Split(' ') is ["device", var number]
+                ? Sysfs.MultipathWwid($"/sys/dev/block/{number}") : null;
+        }
+        return wwids.GetValueOrDefault(path);
+    }
 
     static string NameOf(string number)
     {

@@ -17,7 +17,7 @@ static class LunCheck
         [
             Fine("LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, domain {domain.Uuid}"),
             .. missing.Select(device => Wrong("LUN",
-                $"the domain's device {device} is not visible on this host. Connect it, or specify it with --device")),
+                $"the domain's {device} is not visible on this host. Connect it, or specify it with --device")),
             .. await Task.WhenAll(lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(path => PathsAsync(path, domain))),
             .. lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(Alignment).OfType<Finding>(),
             await LvmAsync([.. lun.DevicePaths], sectorSize),

@@ -25,8 +25,10 @@ public class PathWatchTests
         await LookAsync();
         Assert.Equal(["/dev/mapper/lun: path sda failed, 1 of 2 usable"], log);
         Assert.Equal(["/dev/mapper/lun: 1 of 2 paths failed (sda)"], watch.Warnings.Select(warning => warning.Text));
+        Assert.False(watch.HasNoPath("/dev/mapper/lun"));
         multipath.Failed = ["sda", "sdb"];
         await LookAsync();
+        Assert.True(watch.HasNoPath("/dev/mapper/lun"));
         Assert.Equal(["/dev/mapper/lun has no usable path: I/O is queued"], watch.Warnings.Select(warning => warning.Text));
         multipath.Failed = [];
         await LookAsync();
@@ -45,6 +47,24 @@ public class PathWatchTests
         clock.Pass(TimeSpan.FromMinutes(2));
         await LookAsync();
         Assert.Equal(80, Assert.Single(watch.Current).Describe().QueueSeconds);
+        multipath.Limit = new QueueLimit.None();
+        clock.Pass(TimeSpan.FromMinutes(2));
+        await LookAsync();
+        Assert.Equal(80, Assert.Single(watch.Current).Describe().QueueSeconds);
+    }
+
+    [Fact]
+    public async Task A_failed_path_that_the_kernel_removes_counts_until_another_appears()
+    {
+        multipath.Failed = ["sda"];
+        await LookAsync();
+        multipath.Paths = ["sdb"];
+        await LookAsync();
+        await LookAsync();
+        Assert.Equal("/dev/mapper/lun: 1 of 2 paths failed (sda)", Assert.Single(watch.Warnings).Text);
+        multipath.Paths = ["sdb", "sdc"];
+        await LookAsync();
+        Assert.Empty(watch.Warnings);
     }
 
     [Fact]
@@ -77,6 +97,8 @@ public class PathWatchTests
 
     sealed class ScriptedMultipath : IMultipath
     {
+        public string[] Paths { get; set; } = ["sda", "sdb"];
+
         public string[] Failed { get; set; } = [];
 
         public QueueLimit Limit { get; set; } = new QueueLimit.For(TimeSpan.FromSeconds(80));
@@ -85,7 +107,7 @@ public class PathWatchTests
 
         public MultipathMap? Find(string path) => path == "/dev/sdz"
             ? null
-            : new("lun", "3600", [.. new[] { "sda", "sdb" }.Select((name, i) => new LunPath($"8:{16 * i}", name, !Failed.Contains(name), 0))], Queues: true);
+            : new("lun", "3600", [.. Paths.Select(name => new LunPath(name, name, !Failed.Contains(name), 0))], Queues: true);
 
         public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop)
         {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>Monitors the multipath state of the domain's devices, for logs and status only. It has no influence on I/O.</summary>
+/// <summary>Monitors the multipath state of the domain's devices, for logs, status and the placement of extents.</summary>
 /// <param name="devices">Returns the paths of all devices that this host is using.</param>
 sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices, LeaseTiming timing, TimeProvider clock, ILogger log)
 {
@@ -17,6 +17,8 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
     public IReadOnlyList<WatchedDevice> Current { get; private set; } = [];
 
     public IEnumerable<WarningReply> Warnings => Current.SelectMany(device => device.Warnings(timing));
+
+    public bool HasNoPath(string device) => Current.Any(one => one.Device == device && one.Map.Usable == 0);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -41,7 +43,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         {
             if (multipath.Find(device) is { } map)
             {
-                seen.Add(new WatchedDevice(device, map, await LimitAsync(map, stop)));
+                seen.Add(new WatchedDevice(device, WithLostPaths(device, map), await LimitAsync(map, stop)));
             }
         }
         foreach (var now in seen)
@@ -49,6 +51,14 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
             LogChanges(Current.FirstOrDefault(one => one.Device == now.Device), now);
         }
         Current = seen;
+    }
+
+    /// <summary>The kernel removes a failed path after dev_loss_tmo, and it may return under another name.</summary>
+    MultipathMap WithLostPaths(string device, MultipathMap map)
+    {
+        var before = Current.FirstOrDefault(one => one.Device == device)?.Map.Paths ?? [];
+        var lost = before.Where(path => !path.IsUsable).ExceptBy(map.Paths.Select(path => path.Number), path => path.Number);
+        return map with { Paths = [.. map.Paths, .. lost.Take(before.Count - map.Paths.Count)] };
     }
 
     async Task<QueueLimit> LimitAsync(MultipathMap map, CancellationToken stop)
@@ -59,9 +69,9 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
             return known.Limit;
         }
         var limit = await multipath.QueueLimitAsync(map, stop);
-        if (limit is QueueLimit.Unknown && known.Limit is QueueLimit.For && map.Usable == 0)
+        if (limit is QueueLimit.Unknown or QueueLimit.None && known.Limit is QueueLimit.For && map.Usable == 0)
         {
-            // While all paths are down, multipathd reports the remaining time instead of the configured limit.
+            // While all paths are down, multipathd reports the remaining time, and then 'off', instead of the configured limit.
             limit = known.Limit;
         }
         limits[map.Name] = (limit, now);
