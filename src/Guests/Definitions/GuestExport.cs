@@ -36,12 +36,12 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         foreach (var disk in running.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
         {
             var same = definition.Disks.Where(one => PortableXml.IdOf(one) == PortableXml.IdOf(disk)).ToList();
-            if (same.Exists(one => one.Target == disk.Target))
+            if (same.Exists(one => one.Target == disk.Target && one.ReadOnly == disk.ReadOnly))
             {
                 continue;
             }
-            // A writable disk that the definition has under another target must not appear twice.
-            same.Where(one => !one.ReadOnly && one.Element.Parent is not null).Select(one => one.Element).Remove();
+            // A disk that is writable in either element must not appear twice.
+            same.Where(one => !(one.ReadOnly && disk.ReadOnly) && one.Element.Parent is not null).Select(one => one.Element).Remove();
             disk.Element.Elements("alias").Remove();
             PortableXml.SetDisk(definition, disk.Target, disk);
         }

@@ -265,6 +265,11 @@ sealed class GuestRuns(
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
                 + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
         }
+        if (attached.Count == 0 && RunDisks.Of(guest.Definition) is [])
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one, or run "
+                + $"'spm guest unregister {guest.Word}'.");
+        }
         if (await sources.UseAsync(guest.Uuid) is not { Writes: true } || !attached.Intersect(RunDisks.Of(guest.Definition)).Any())
         {
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' has none of its registered disks attached for writing, so "

@@ -38,13 +38,14 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         }
         var definition = archive.Definition;
         var stored = new StoredArchive(file, definition.Name, definition.Uuid, archive.Disks);
-        var problem = await GuestArchives.DiskProblemAsync(stored, catalog, readsData, stop);
+        var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(stored, definition, catalog, readsData, stop);
+        var problem = await GuestArchives.DiskProblemAsync(usable, catalog, readsData, stop);
         var targets = archive.Disks.Select(disk => disk.Target).ToList();
         var unsaved = PortableXml.WritableDisks(definition).Concat(GuestArchives.DisksOutside(definition))
             .Select(disk => disk.Target).Except(targets).ToList();
         return new(stored.Name, stored.Uuid, stored.Checkpoint, stored.TakenIn(catalog), targets, file, problem,
         [
-            .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"),
+            .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"), .. losses,
             .. new[] { archive.FirmwareWarning }.OfType<string>(), .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
         ]) { Missing = unsaved, FirmwareFault = archive.FirmwareFault };
     }

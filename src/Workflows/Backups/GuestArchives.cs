@@ -112,6 +112,22 @@ static class GuestArchives
         return null;
     }
 
+    /// <summary>All of a guest's archives share a read-only disk's backup, so its loss is a warning, and blocks none of them.</summary>
+    public static async Task<(StoredArchive Usable, List<string> Warnings)> WithoutLostReadOnlyDisksAsync(
+        StoredArchive archive, DomainXml definition, BackupCatalog catalog, bool readsData, CancellationToken stop)
+    {
+        var (usable, warnings) = (archive.Disks.ToList(), new List<string>());
+        foreach (var disk in archive.Disks.Where(disk => definition.Disks.Any(one => one.Target == disk.Target && one.ReadOnly)))
+        {
+            if (await DiskProblemAsync(archive with { Disks = [disk] }, catalog, readsData, stop) is { } problem)
+            {
+                warnings.Add($"the read-only disk {problem}");
+                usable.Remove(disk);
+            }
+        }
+        return (archive with { Disks = usable }, warnings);
+    }
+
     /// <summary>The order of a disk's backups does not depend on clocks, so it counts before the dates.</summary>
     public static IEnumerable<StoredArchive> NewestFirst(IEnumerable<StoredArchive> archives, BackupCatalog catalog)
     {

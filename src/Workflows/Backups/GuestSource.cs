@@ -34,17 +34,10 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             context, async () => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false));
         var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, origins);
         context.Note($"restoring {stored.File}");
-        // All of a guest's archives share a read-only disk's backup, so its loss must not block them.
-        var usable = archive.Disks.ToList();
-        foreach (var disk in archive.Disks.Where(disk => archive.Definition.Disks.Any(one => one.Target == disk.Target && one.ReadOnly)))
-        {
-            if (await GuestArchives.DiskProblemAsync(stored with { Disks = [disk] }, catalog, readsData: true, context.Stop) is { } problem)
-            {
-                context.Warn($"the read-only disk {problem}");
-                usable.Remove(disk);
-            }
-        }
-        return new GuestSource(context, catalog, stored with { Disks = usable }, archive with { Disks = usable });
+        var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
+            stored, archive.Definition, catalog, readsData: true, context.Stop);
+        losses.ForEach(context.Warn);
+        return new GuestSource(context, catalog, usable, archive with { Disks = usable.Disks });
     }
 
     /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>

@@ -78,7 +78,7 @@ abstract record RestorePlan
             {
                 return top.Alias == alias || top.Volume == alias;
             }
-            return backup.IsOf(top) && (top.Alias == backup.Alias || top.Volume == backup.Volume);
+            return backup.Snapshot != true && backup.IsOf(top) && (top.Alias == backup.Alias || top.Volume == backup.Volume);
         }
 
         var found = domains.SelectMany(home => home.Volumes.Where(VolumePart.IsTop).Where(Matches), (home, top) => new Replace(home, top))

@@ -41,5 +41,8 @@ public sealed class OlderContentTests
         Directory.Delete($"{world.Backups}/jan", recursive: true);
         await world.RestoreAsync("vm", "copy");
         Assert.Contains(world.Notes, note => note.Contains("the read-only disk sr cannot be restored"));
+        var listed = await BackupInspection.InspectAsync(world.Catalog, world.Catalog.ArchiveFiles.Single(), readsData: true, default);
+        Assert.Null(listed.Problem);
+        Assert.Contains(listed.Warnings, warning => warning.Contains("the read-only disk sr cannot be restored"));
     }
 }

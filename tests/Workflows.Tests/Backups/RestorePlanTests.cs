@@ -51,6 +51,10 @@ public sealed class RestorePlanTests
         Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db) with { Snapshot = true }, null, true, null, [Target()], null));
 
     [Fact]
+    public void The_backup_of_a_snapshot_does_not_replace_the_disk_that_was_merged_into_its_volume() =>
+        Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db) with { Snapshot = true }, null, true, null, [Target(db)], null));
+
+    [Fact]
     public void The_backup_of_a_snapshot_does_not_get_the_id_of_its_lost_disk() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Snapshot = true }, null, false, null, [Target()], null));
 
