@@ -29,6 +29,11 @@ static partial class SourceLabel
     /// <summary>Whether an NBD element stands for the current content of its volume's disk.</summary>
     public static bool FollowsDisk(DomainDisk disk) => CodeOf(disk) == DiskCode;
 
+    public static bool IsMissing(DomainDisk disk) => disk.ReadOnly && Guid.TryParse(SourceOf(disk, "name"), out _);
+
+    public static void SetDisk(DomainDisk disk) =>
+        disk.Element.Element("source")!.SetAttributeValue("name", $"{SourceOf(disk, "name")}:{DiskCode}");
+
     /// <summary>Whether the element was written for a snapshot that the volume does not hold.</summary>
     /// <param name="id">The UUID in the element. An image's UUID names a disk, whose alias may contain '@' too.</param>
     public static bool NamesOtherSnapshot(DomainDisk disk, Guid? id, VolumeInfo volume)
@@ -39,7 +44,8 @@ static partial class SourceLabel
         }
         if (TimeOf(disk) is { } time)
         {
-            return time != slot.TakenAt();
+            // A branch's own alias may end like a time.
+            return time != slot.TakenAt() && NameOf(disk) != volume.Alias;
         }
         // Version 1.1.0 recorded only the name, which may have changed. It proves a merge only if the volume has become a disk.
         return HasAtSign(NameOf(disk)) && !HasAtSign(volume.Alias) && slot.Role == VolumeRole.Leaf && !slot.IsSnapshot();

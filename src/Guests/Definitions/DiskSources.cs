@@ -14,7 +14,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     /// <param name="stored">Supplies the disks whose paths have become invalid through a merge or move on another host.</param>
     public async Task<DomainXml> MakePortableAsync(DomainXml domain, DomainXml? stored = null)
     {
-        var found = await ResolveAsync(domain);
+        var found = await ResolveAsync(stored is null ? domain : await WithLabelsAsync(domain, stored));
         return PortableXml.Edit(domain, copy =>
         {
             PortableXml.Clean(copy);
@@ -122,6 +122,22 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return own.IsEmpty ? null : new(
             own.TrueForAll(one => one.State == AttachmentState.Writer),
             host.Guests.At(address).Watch?.State is { Connected: true, RunStatus: "running" }, own.Exists(one => one.IsLeaving));
+    }
+
+    /// <summary>Version 1.1.0 does not label NBD elements, so only the record shows that one stands for a whole disk.</summary>
+    async Task<DomainXml> WithLabelsAsync(DomainXml domain, DomainXml stored)
+    {
+        if (!domain.Disks.Any(SourceLabel.IsMissing))
+        {
+            return domain;
+        }
+        DomainXml Labelled(Func<DomainDisk, bool> applies) =>
+            PortableXml.Edit(domain, copy => copy.Disks.Where(SourceLabel.IsMissing).Where(applies).ToList().ForEach(SourceLabel.SetDisk));
+
+        var asDisks = await ResolveAsync(Labelled(_ => true));
+        var confirmed = stored.Disks.Where(disk => asDisks.TryGetValue(disk.Target, out var one)
+            && PortableXml.IdOf(new DomainDisk(XElement.Parse(one.Source.Portable))) == PortableXml.IdOf(disk));
+        return Labelled(disk => confirmed.Any(one => one.ReadOnly && one.Target == disk.Target));
     }
 
     /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>

@@ -78,6 +78,13 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         return null;
     }
 
+    /// <summary>Like <see cref="TopOf"/>, for a writable NBD element that may have the sockets of the disk's former domain.</summary>
+    public static VolumeInfo? TopBehindSockets(DomainDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
+    {
+        var names = disk.Layers.Select(layer => layer.Type == "network" ? VolumeAt(layer.Path) : null).ToList();
+        return disk.ReadOnly || names.Contains(null) ? null : TopOf(new PoolDisk(disk, 0, names), all, disks);
+    }
+
     /// <returns>The pool's chain for the disk, the top first.</returns>
     /// <exception cref="Refusal">
     /// The disk does not exist, or the element does not match its chain, so the guest could read or write the wrong volume.
@@ -158,9 +165,11 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         }
         // Device-mapper doubles the hyphens within a name.
         var plain = path.StartsWith("/dev/mapper/", StringComparison.Ordinal) ? path.Replace("--", "-", StringComparison.Ordinal) : path;
-        return (Path.GetDirectoryName(path) == sockets || plain.Contains($"{pool}", StringComparison.Ordinal))
-            && VolumeAtEnd().Match(plain) is { Success: true } found ? (Guid.Parse(found.Groups[1].Value), false) : null;
+        return Path.GetDirectoryName(path) == sockets || plain.Contains($"{pool}", StringComparison.Ordinal) ? VolumeAt(plain) : null;
     }
+
+    static (Guid Id, bool IsDisk)? VolumeAt(string path) =>
+        VolumeAtEnd().Match(path) is { Success: true } found ? (Guid.Parse(found.Groups[1].Value), false) : null;
 
     [GeneratedRegex(@"[/-]([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})(?:\.sock|-spm)?\z")]
     private static partial Regex VolumeAtEnd();

@@ -24,6 +24,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all, map)?.Uuid == top.Uuid)?.Xml;
         DomainDisk? Drive(DomainXml? domain) => Same(domain)
             ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && NamesInAnyDomain(disk, top, map))
+            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && DomainDisks.TopBehindSockets(disk, all, map) == top)
             ?? domain?.Disks.FirstOrDefault(disk => request.Cdrom && disk.IsCdrom);
 
         if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))

@@ -34,6 +34,33 @@ public sealed class SnapshotDriveTests
     }
 
     [Fact]
+    public async Task An_NBD_element_is_corrected_after_a_merge_and_a_move()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block", "file");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M --domain main; spm disk snapshot db monday
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm db
+            spm snapshot delete db monday; spm disk move db --to-domain next
+            """);
+
+        Assert.Contains("is vda of", await pool.A.DoAsync("spm guest attach vm db; virsh start vm; virsh destroy vm"));
+    }
+
+    [Fact]
+    public async Task A_registered_guest_follows_its_read_only_disk_although_an_earlier_release_has_defined_it()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; spm disk create maps 16M; {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm db; spm guest attach vm maps --read-only; spm guest register vm
+            virsh dumpxml vm | sed "s/:$((1 << 62))//" | virsh define /dev/stdin
+            spm disk snapshot maps old; spm guest start vm
+            """);
+
+        Assert.Contains($":{1L << 62}", await pool.A.DoAsync("virsh domblklist vm; virsh destroy vm"));
+    }
+
+    [Fact]
     public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
     {
         await using var pool = await LibvirtPool.StartAsync("file");
