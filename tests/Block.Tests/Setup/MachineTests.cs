@@ -76,6 +76,7 @@ public sealed class MachineTests : IDisposable
         Assert.Equal("/dev/sdc", names.PathOf(names.NameOf("/dev/sdc")!));
         // By its WWID, a path of it would do while the multipath device is not there yet.
         Assert.Equal("/dev/mapper/lun0", names.NameOf("/dev/dm-0"));
+        Assert.Equal("/dev/mapper/lun0", names.NameOf("wwid:3600a"));
     }
 
     [Fact]

@@ -17,13 +17,13 @@ sealed class LunByWwid(string sysfs = "/sys")
             return given;
         }
         var wanted = Normal(given[Prefix.Length..]);
+        if (MapOf(wanted) is { } map)
+        {
+            return Sysfs.MapperPath(map);
+        }
         var paths = new List<string>();
         foreach (var device in Sysfs.BlockDevices(sysfs))
         {
-            if (Sysfs.MultipathWwid(device) is { } joined && Normal(joined) == wanted)
-            {
-                return Sysfs.MapperPath(device);
-            }
             if (OwnWwid(device) is { Length: > 0 } own && Normal(own) == wanted)
             {
                 paths.Add("/dev/" + Path.GetFileName(device));
@@ -44,11 +44,12 @@ sealed class LunByWwid(string sysfs = "/sys")
     /// <returns>A name that is also valid on other hosts with this LUN; null if the device has no usable WWID.</returns>
     public string? NameOf(string given)
     {
-        if (given.StartsWith(Prefix, StringComparison.Ordinal))
+        var device = given.StartsWith(Prefix, StringComparison.Ordinal)
+            ? MapOf(Normal(given[Prefix.Length..])) : Sysfs.DirectoryOf(Path.GetFullPath(given), sysfs);
+        if (device is null)
         {
             return given;
         }
-        var device = Sysfs.DirectoryOf(Path.GetFullPath(given), sysfs);
         if (Sysfs.MultipathWwid(device) is { } joined)
         {
             // Name the multipath device itself. At boot, a single path appears first, and a lookup by WWID would select that path.
@@ -58,6 +59,9 @@ sealed class LunByWwid(string sysfs = "/sys")
         // The WWID of an emulated disk may contain spaces, and need not be unique.
         return OwnWwid(device) is { Length: > 0 } wwid && !wwid.Any(char.IsWhiteSpace) ? Prefix + wwid : null;
     }
+
+    string? MapOf(string wwid) =>
+        Sysfs.BlockDevices(sysfs).FirstOrDefault(device => Sysfs.MultipathWwid(device) is { } joined && Normal(joined) == wwid);
 
     /// <summary>SCSI and NVMe disks expose the WWID at different sysfs paths.</summary>
     static string? OwnWwid(string device) => Sysfs.Text($"{device}/device/wwid") is { Length: > 0 } scsi ? scsi : Sysfs.Text($"{device}/wwid");

@@ -83,6 +83,14 @@ public class PathWatchTests
     }
 
     [Fact]
+    public async Task A_path_that_was_opened_before_its_multipath_device_existed_is_reported()
+    {
+        var early = new PathWatch(multipath, () => ["/dev/sdz"], Timing, clock, log) { MapOver = _ => "/dev/mapper/lun" };
+        await early.PollAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("opened /dev/sdz before /dev/mapper/lun", Assert.Single(early.Warnings).Text);
+    }
+
+    [Fact]
     public void Metrics_have_the_paths_of_each_device()
     {
         using var metrics = new NodeMetrics();

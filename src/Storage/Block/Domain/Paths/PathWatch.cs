@@ -12,11 +12,15 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
     static readonly TimeSpan LimitInterval = TimeSpan.FromMinutes(1);
 
     readonly Dictionary<string, (QueueLimit Limit, TimeSpan At)> limits = [];
+    IReadOnlyList<WarningReply> bypassed = [];
+
+    /// <summary>Returns the multipath device of which a device is one path, or null.</summary>
+    public Func<string, string?> MapOver { get; init; } = _ => null;
 
     /// <summary>The state of the multipath devices at the last poll. Other devices are omitted.</summary>
     public IReadOnlyList<WatchedDevice> Current { get; private set; } = [];
 
-    public IEnumerable<WarningReply> Warnings => Current.SelectMany(device => device.Warnings(timing));
+    public IEnumerable<WarningReply> Warnings => Current.SelectMany(device => device.Warnings(timing)).Concat(bypassed);
 
     public bool HasNoPath(string device) => Current.Any(one => one.Device == device && one.Map.Usable == 0);
 
@@ -51,6 +55,14 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
             LogChanges(Current.FirstOrDefault(one => one.Device == now.Device), now);
         }
         Current = seen;
+        bypassed =
+        [
+            .. from device in devices()
+               let map = MapOver(device)
+               where map is not null
+               select new WarningReply(WarningReply.Bad, $"the node opened {device} before {map} existed, so the failure of that one path "
+                   + "stops its guests. Migrate or stop them, and restart the node"),
+        ];
     }
 
     /// <summary>The kernel removes a failed path after dev_loss_tmo, and it may return under another name.</summary>
