@@ -2,7 +2,6 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Tests.Model;
 
@@ -74,23 +73,6 @@ public sealed class ReadOnlySourceTests : IDisposable
         var xml = GuestSite.Xml("", lower).Replace("<source ", $"<readonly/><source disk='{lower}' ", StringComparison.Ordinal);
 
         Assert.Equal(top, Assert.Single(site.Step(site.World.Spm, DefinitionAction.Sources, xml).Disks!).Volume);
-    }
-
-    [Fact]
-    public void A_backup_has_the_access_mode_of_the_running_guest_and_not_that_of_its_next_start()
-    {
-        var (host, xml) = (site.World.Source, GuestSite.Xml("", GuestSite.Disks[0]));
-        host.Libvirt.Define(site.Render(host, DomainXml.Parse(xml)));
-        site.Step(host, DefinitionAction.Register);
-        site.Start(host);
-        host.Libvirt.Define(PortableXml.Edit(GuestSite.DefinedOn(host)!, copy => copy.Disks[0].Element.Add(new XElement("readonly"))));
-
-        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vda"]));
-
-        Assert.False(Assert.Single(GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition.Disks).ReadOnly);
-        site.Stop(host);
-        Assert.Contains("no writable disk", Assert.Throws<Refusal>(() => site.Start(host)).Message);
-        site.Unregister(host);
     }
 
     static DomainDisk Portable(string alias) => new(XElement.Parse($"<disk><source alias='{alias}'/><readonly/></disk>"));

@@ -74,6 +74,9 @@ static class PortableXml
         // The definition may have given that address to another device.
         element?.Elements("address").Where(address => domain.Root.Descendants("address")
             .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address))).Remove();
+        // libvirt also refuses a boot order that another device has, or that stands beside one in <os>.
+        element?.Elements("boot").Where(boot => domain.Root.Descendants("boot")
+            .Any(other => other.Parent != old?.Element && (other.Parent!.Name == "os" || XNode.DeepEquals(other, boot)))).Remove();
         if (old is not null)
         {
             old.Element.ReplaceWith(element);
