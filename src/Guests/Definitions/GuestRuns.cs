@@ -265,12 +265,15 @@ sealed class GuestRuns(
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
                 + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
         }
-        if (attached.Count == 0 && RunDisks.Of(guest.Definition) is [])
+        // A record of version 1.1.0 names a branch by its image and its alias.
+        var lacksIds = guest.Definition.Disks.Any(PortableXml.IsBranchWithoutId);
+        var registered = RunDisks.Of(lacksIds ? await sources.MakePortableAsync(guest.Definition) : guest.Definition);
+        if (attached is [] && registered is [])
         {
             throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one, or run "
                 + $"'spm guest unregister {guest.Word}'.");
         }
-        if (await sources.UseAsync(guest.Uuid) is not { Writes: true } || !attached.Intersect(RunDisks.Of(guest.Definition)).Any())
+        if (await sources.UseAsync(guest.Uuid) is not { Writes: true } || !attached.Intersect(registered).Any())
         {
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' has none of its registered disks attached for writing, so "
                 + $"it could run twice. Save it first with 'spm guest register {guest.Word}'.");

@@ -144,13 +144,13 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             var stored = await Virsh.DefinitionAsync(domain.Uuid);
             foreach (var (disk, top) in FormerPathsOf(stored))
             {
-                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: false, name: null), keepsOptions: true));
+                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, disk.Xml.ReadOnly, name: null), keepsOptions: true));
             }
         }
 
         IEnumerable<(PoolDisk Disk, VolumeInfo Top)> FormerPathsOf(DomainXml domain)
         {
-            foreach (var disk in poolDisks.Of(domain).Where(disk => disk is { Above: 0, Xml.ReadOnly: false }))
+            foreach (var disk in poolDisks.Of(domain).Where(disk => disk.Above == 0))
             {
                 if (disk.Names is [(var id, true)] && all.Any(volume => volume.Uuid == id)
                     && DomainDisks.TopOf(disk, all) is { } top && map.PartOf(top) == DiskPart.Top && map.AddressOf(top) != id)

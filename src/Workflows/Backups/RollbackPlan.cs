@@ -31,6 +31,11 @@ static class RollbackPlan
         }
         var disk = home.Volumes.First(volume => backup.IsOf(volume) && VolumePart.IsTop(volume));
         var what = $"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced";
+        if (backup.Disk is null && disk.Alias != backup.Alias && disk.Volume != backup.Volume)
+        {
+            throw Refusal.Conflict($"{what}: the backup of '{backup.Alias}' has no disk id, and may be of a branch. If it is of this "
+                + "disk, give the disk that name again. Otherwise restore a copy of the guest with --name.");
+        }
         if (disk.Protected == true)
         {
             throw DiskProtection.Refuse(disk.Alias, disk.Volume, "cannot be replaced");

@@ -71,5 +71,15 @@ public sealed class SnapshotDriveTests
             """);
 
         Assert.Matches(@"(?s)vda .*/trial\..*vdb .*/trial@first@@", await pool.A.DoAsync("virsh domblklist vm"));
+
+        // Version 1.1.0 named a disk that has a branch by its top volume.
+        var before = await pool.A.DoAsync("virsh domblklist vm");
+        var top = (await pool.A.TypeAsync("spm volume info trial --json")).Succeeded().Json.GetProperty("volume").GetString();
+        await pool.A.KillAsync("node", "TERM");
+        await pool.A.DoAsync($"virsh dumpxml vm | sed -E 's|/trial[.][0-9a-f-]+|/trial.{top}|' | virsh define /dev/stdin");
+        Assert.NotEqual(before, await pool.A.DoAsync("virsh domblklist vm"));
+        await pool.A.StartNodeAsync();
+        await pool.A.UntilAsync("the path is corrected", $"virsh domblklist vm | grep vda | grep -v {top}");
+        Assert.Equal(before, await pool.A.DoAsync("virsh domblklist vm"));
     }
 }

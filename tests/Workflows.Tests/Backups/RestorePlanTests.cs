@@ -43,6 +43,15 @@ public sealed class RestorePlanTests
             expected, Outcome(() => RestorePlan.For(Manifest(db) with { Domain = "far" }, alias, inPlace, null, [TargetOf(state)], null)));
 
     [Fact]
+    public void A_rollback_does_not_take_an_earlier_backup_of_a_branch_for_one_of_its_original()
+    {
+        var backup = Manifest(db) with { Disk = null, Volume = Disk(2, "trial").Volume };
+
+        Assert.IsType<RestorePlan.Replace>(RollbackPlan.For(backup, false, [Target(db)], null));
+        Assert.Throws<Refusal>(() => RollbackPlan.For(backup with { Alias = "trial" }, false, [Target(db)], null));
+    }
+
+    [Fact]
     public void A_backup_does_not_take_the_address_of_another_volume() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Disk = db.Volume }, null, false, null, [Target(db)], null));
 
