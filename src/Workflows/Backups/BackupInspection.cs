@@ -16,6 +16,9 @@ sealed record ArchiveListEntry(
     /// <summary>The targets of the writable disks that have no backup.</summary>
     public IReadOnlyList<string> Missing { get; init; } = [];
 
+    /// <summary>Those of the warnings that report the damaged backup of a read-only disk.</summary>
+    internal List<string> Losses { get; init; } = [];
+
     /// <inheritdoc cref="GuestArchive.FirmwareFault"/>
     public string? FirmwareFault { get; init; }
 }
@@ -47,7 +50,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         [
             .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"), .. losses,
             .. new[] { archive.FirmwareWarning }.OfType<string>(), .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
-        ]) { Missing = unsaved, FirmwareFault = archive.FirmwareFault };
+        ]) { Missing = unsaved, Losses = losses, FirmwareFault = archive.FirmwareFault };
     }
 
     /// <summary>The backups by disk, the oldest first.</summary>

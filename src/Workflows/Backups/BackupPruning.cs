@@ -103,7 +103,9 @@ sealed class BackupPruning(WorkflowContext context, int keep, bool isDryRun = fa
         }
         foreach (var archive in plan.CountedArchives)
         {
-            if ((await BackupInspection.InspectAsync(catalog, archive.File, readsData: true, context.Stop)).Problem is { } problem)
+            var inspected = await BackupInspection.InspectAsync(catalog, archive.File, readsData: true, context.Stop);
+            inspected.Losses.ForEach(context.Warn);
+            if (inspected.Problem is { } problem)
             {
                 return (archive.File, $"guest '{archive.Name}' at checkpoint '{archive.Checkpoint}': {problem.TrimEnd('.')}");
             }

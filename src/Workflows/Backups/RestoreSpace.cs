@@ -3,7 +3,10 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary>Checks that all disks of a guest fit into a domain, before the first one is restored.</summary>
 static class RestoreSpace
 {
-    /// <summary>The least space that a restored disk takes. Its tables and its headroom come on top.</summary>
+    /// <summary>A qcow2 image starts with four clusters, and has an L2 entry of 8 bytes for each cluster of 64 KiB.</summary>
+    const long HeaderBytes = 256 << 10, DataPerTableByte = 8192;
+
+    /// <summary>The least space that a restored disk takes. Scattered data needs more tables, and headroom comes on top.</summary>
     public static long BytesOf(IImageFile content, bool isRaw, DomainReply domain)
     {
         var dataBytes = 0L;
@@ -17,7 +20,8 @@ static class RestoreSpace
         {
             return dataBytes;
         }
-        return CowSizes.RoundUp(Math.Max(1, isRaw ? content.SizeBytes : dataBytes), domain.ExtentSizeBytes);
+        var thinBytes = HeaderBytes + dataBytes + (dataBytes / DataPerTableByte);
+        return CowSizes.RoundUp(Math.Max(1, isRaw ? content.SizeBytes : thinBytes), domain.ExtentSizeBytes);
     }
 
     /// <summary>The space of a new guest's record.</summary>

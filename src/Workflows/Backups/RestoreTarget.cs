@@ -22,13 +22,15 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
     }
 
     /// <summary>The host's attached domains, except for the one that the user has chosen.</summary>
-    public static Task<Answer<DomainNode, RestoreTarget>[]> OthersAsync(WorkflowContext context, RestoreTarget? chosen)
+    public static async Task<Answer<DomainNode, RestoreTarget>[]> OthersAsync(WorkflowContext context, RestoreTarget? chosen)
     {
         bool IsChosen(DomainNode domain) => chosen is not null && (domain.Url == chosen.Url
             || domain.Local?.Options is { } options && (options.Uuid == chosen.Domain.Domain || options.Lun == chosen.Domain.Lun));
-        return DomainQuery.AskAsync(
+        var answers = await DomainQuery.AskAsync(
             context.Domains.All.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(context, null, domain.Url, wait: false),
             DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout);
+        // The user may have given another address of an attached domain.
+        return Array.FindAll(answers, one => chosen is null || one.Value?.Domain.Domain != chosen.Domain.Domain);
     }
 
     public IFileTransfer OpenTransfer(ConnectNode connect) => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(connect, Url!);
