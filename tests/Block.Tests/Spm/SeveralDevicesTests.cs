@@ -220,7 +220,7 @@ public sealed class SeveralDevicesTests
         Assert.Empty(watch.Warnings);
         Assert.Equal(1, (await term.CreateAsync("after", 2)).Segments[0].Areas[0].PvIndex);
 
-        term.Domain.Devices.HasNoPath = device => device == "/dev/new";
+        term.Domain.Devices.HasNoPath = _ => true;
 
         Assert.DoesNotContain(added.PvUuid, term.Domain.Devices.Working);
         Assert.Equal(0, (await term.CreateAsync("queued", 2)).Segments[0].Areas[0].PvIndex);
