@@ -12,10 +12,39 @@ public sealed class EarlierRecordTests
     public async Task A_guest_starts_on_a_branch_that_its_record_names_only_by_its_alias()
     {
         using var site = new GuestSite();
+        var branch = await RegisterOnBranchAsync(site);
+
+        site.Start(site.World.Spm);
+
+        Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
+    }
+
+    [Fact]
+    public async Task A_node_records_the_id_under_the_same_revision_so_that_the_guest_keeps_its_disk_when_names_are_swapped()
+    {
+        using var site = new GuestSite();
+        var branch = await RegisterOnBranchAsync(site);
+        var revision = site.Stored()!.Revision;
+
+        site.Wait(35);
+        site.World.Await(site.World.Spm.CallAsync(async node =>
+        {
+            await node.AskAsync(new VolumeChange.Rename("kept") { Volume = "trial" });
+            return await node.AskAsync(new VolumeChange.Rename("trial") { Volume = "shop" });
+        }));
+        site.Start(site.World.Spm);
+
+        Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
+        Assert.Equal(revision, site.Stored()!.Revision);
+    }
+
+    /// <returns>The branch's id.</returns>
+    static async Task<Guid> RegisterOnBranchAsync(GuestSite site)
+    {
         var (lower, image, branch) = ($"{Guid.NewGuid()}", $"{Guid.NewGuid()}", Guid.NewGuid());
         site.World.Await(site.World.Spm.CallAsync(async node =>
         {
-            await node.AskAsync(new CreateVolumeRequest(lower, image, 1 << 20, "cow", "db"));
+            await node.AskAsync(new CreateVolumeRequest(lower, image, 1 << 20, "cow", "shop"));
             await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", null, Parent: lower));
             return await node.AskAsync(new CreateVolumeRequest($"{branch}", null, 0, "cow", "trial", Parent: lower));
         }));
@@ -27,9 +56,6 @@ public sealed class EarlierRecordTests
         var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
         site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
         Assert.True(PortableXml.IsBranchWithoutId(DomainXml.Parse(site.Stored()!.Xml).Disks[0]));
-
-        site.Start(site.World.Spm);
-
-        Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
+        return branch;
     }
 }

@@ -11,7 +11,7 @@ sealed class DefinitionUpkeep(
     GuestDoubles doubles, GuestFolder folder)
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
-    const string Doubled = "may exist twice";
+    const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
@@ -59,6 +59,7 @@ sealed class DefinitionUpkeep(
         foreach (var guest in guests)
         {
             await PublishAsync(guest, all);
+            await TryAsync(guest, Completing, () => runs.RecordDiskIdsAsync(guest));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         await doubles.RecheckAsync(DiskMap.Of(all));

@@ -26,6 +26,22 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
+    /// <summary>Gives each disk that a record of version 1.1.0 names by its alias the id of the disk that has this alias now.</summary>
+    /// <returns>Null if there is no such disk.</returns>
+    public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable)
+    {
+        var targets = portable.Disks.Where(PortableXml.IsBranchWithoutId).Select(disk => disk.Target).ToList();
+        var found = targets is [] ? [] : await ResolveAsync(portable);
+        targets.RemoveAll(target => !found.ContainsKey(target));
+        return targets is [] ? null : PortableXml.Edit(portable, copy =>
+        {
+            foreach (var disk in copy.Disks.Where(disk => targets.Contains(disk.Target)))
+            {
+                disk.Element.ReplaceWith(XElement.Parse(found[disk.Target].Source.Portable));
+            }
+        });
+    }
+
     /// <exception cref="Refusal">A disk was not found.</exception>
     public async Task<DomainXml> RenderAsync(DomainXml portable, string? revision, IReadOnlyList<VolumeInfo>? all = null)
     {

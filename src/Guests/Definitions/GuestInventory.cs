@@ -45,7 +45,10 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
     public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
     {
         var guests = await store.ReadAllAsync(all ?? await host.Volumes.ReadAsync());
-        return [.. guests.Select(guest => guest.Record).OfType<GuestRecord>().Select(one => new StoredGuestReply(one.Xml, one.Host))];
+        return [.. guests.Select(guest => guest.Record).OfType<GuestRecord>().Select(one => new StoredGuestReply(Marked(one), one.Host))];
+
+        static string Marked(GuestRecord record) =>
+            $"{PortableXml.Edit(DomainXml.Parse(record.Xml), copy => PortableXml.SetRevision(copy, record.Revision)).Root}";
     }
 
     async Task<List<GuestUserReply>> UsersAsync(IReadOnlyList<VolumeInfo> all)
