@@ -119,9 +119,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             }
         }
         // libvirt also rewrites a disk that is writable now, but read-only from the next start on.
-        foreach (var disk in poolDisks.Of(stored).Where(disk => disk is { Above: 0, Xml: { ReadOnly: true, IsCdrom: false } }))
+        var readOnly = poolDisks.Of(stored).Where(disk => disk is { Above: 0, Xml: { ReadOnly: true, IsCdrom: false } }).ToList();
+        var written = readOnly is [] ? [] : poolDisks.Of(await Virsh.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
+        foreach (var disk in readOnly)
         {
-            var written = poolDisks.Of(await Virsh.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
             if (DomainDisks.TopOf(disk, all) is { } top && written.Any(one => DomainDisks.TopOf(one, all) == top))
             {
                 await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: true, name: null), keepsOptions: true));
