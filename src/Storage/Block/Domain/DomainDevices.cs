@@ -32,6 +32,15 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     public bool CanAllocateOn(PhysicalVolume pv) =>
         Sees(pv) && !failing.GetValueOrDefault(pv.Uuid) && (pv.Index == 0 || !HasNoPath(PathOf(pv)));
 
+    /// <exception cref="Refusal">A read of the device would hang while multipath queues it.</exception>
+    public void RequirePath(PhysicalVolume pv, string what)
+    {
+        if (HasNoPath(PathOf(pv)))
+        {
+            throw Refusal.Conflict($"{what}: {PathOf(pv)} has no usable path. Repair its paths first.");
+        }
+    }
+
     /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
     public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));
 

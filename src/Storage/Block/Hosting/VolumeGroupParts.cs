@@ -73,10 +73,7 @@ static class VolumeGroupParts
         var activator = new VolumeActivator(domain, membership, maps, active, exporter, ThisHost.BootClock, log);
         var space = new SpaceMonitor(ThisHost.BootClock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
-        var paths = new PathWatch(multipath, () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log)
-        {
-            MapOver = new Linux.DeviceStack().MultipathOver,
-        };
+        var paths = new PathWatch(multipath, () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         domain.Devices.HasNoPath = paths.HasNoPath;
         var renewals = new RenewalFile(node.Sockets, domain, identity.HostId, identity.BootId);
         var devices = new DeviceWatch(domain, openAgain, () => membership.Keeper?.LastRenewal) { Renewals = renewals };

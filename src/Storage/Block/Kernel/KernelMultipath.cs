@@ -25,6 +25,8 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
         }
     }
 
+    public string? MapOver(string path) => new DeviceStack().MultipathOver(path);
+
     public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop) => daemon.QueueLimitAsync(map.Name, stop);
 
     /// <summary>A new alias removes a map's path, while the node keeps the device open.</summary>

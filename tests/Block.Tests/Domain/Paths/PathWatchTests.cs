@@ -85,7 +85,8 @@ public class PathWatchTests
     [Fact]
     public async Task A_path_that_was_opened_before_its_multipath_device_existed_is_reported()
     {
-        var early = new PathWatch(multipath, () => ["/dev/sdz"], Timing, clock, log) { MapOver = _ => "/dev/mapper/lun" };
+        multipath.BypassedPath = "/dev/sdz";
+        var early = new PathWatch(multipath, () => ["/dev/sdz"], Timing, clock, log);
         await early.PollAsync(TestContext.Current.CancellationToken);
         Assert.Contains("opened /dev/sdz before /dev/mapper/lun", Assert.Single(early.Warnings).Text);
     }
@@ -112,6 +113,10 @@ public class PathWatchTests
         public QueueLimit Limit { get; set; } = new QueueLimit.For(TimeSpan.FromSeconds(80));
 
         public int Asked { get; private set; }
+
+        public string? BypassedPath { get; set; }
+
+        public string? MapOver(string path) => path == BypassedPath ? "/dev/mapper/lun" : null;
 
         public MultipathMap? Find(string path) => path == "/dev/sdz"
             ? null

@@ -28,6 +28,16 @@ public sealed class DeviceGrowthTests
     }
 
     [Fact]
+    public async Task A_LUN_without_a_path_is_neither_resized_nor_drained()
+    {
+        var pool = await LeadAsync(growth: Gib);
+        pool.Term.Domain.Devices.HasNoPath = path => path != "a";
+
+        await pool.RefusedAsync(new ResizeDevicesRequest(), "has no usable path");
+        await pool.RefusedAsync(new DrainDeviceRequest("b"), "has no usable path");
+    }
+
+    [Fact]
     public async Task R42_the_old_metadata_area_is_not_allocated_while_a_host_may_still_write_to_it()
     {
         var pool = await LeadAsync(growth: Gib);

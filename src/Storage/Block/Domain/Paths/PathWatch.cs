@@ -14,9 +14,6 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
     readonly Dictionary<string, (QueueLimit Limit, TimeSpan At)> limits = [];
     IReadOnlyList<WarningReply> bypassed = [];
 
-    /// <summary>Returns the multipath device of which a device is one path, or null.</summary>
-    public Func<string, string?> MapOver { get; init; } = _ => null;
-
     /// <summary>The state of the multipath devices at the last poll. Other devices are omitted.</summary>
     public IReadOnlyList<WatchedDevice> Current { get; private set; } = [];
 
@@ -58,7 +55,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         bypassed =
         [
             .. from device in devices()
-               let map = MapOver(device)
+               let map = multipath.MapOver(device)
                where map is not null
                select new WarningReply(WarningReply.Bad, $"the node opened {device} before {map} existed, so the failure of that one path "
                    + "stops its guests. Migrate or stop them, and restart the node"),

@@ -56,10 +56,7 @@ sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
                 throw Refusal.Conflict($"{lun.Path}: {What}: {domain.Devices.Missing().FirstOrDefault() ?? pv.SectionName} is not visible "
                     + "on this host. Connect it, or specify its path with --device.");
             }
-            if (domain.Devices.HasNoPath(device.Name))
-            {
-                throw Refusal.Conflict($"{lun.Path}: {What}: {device.Name} has no usable path. Repair its paths first.");
-            }
+            domain.Devices.RequirePath(pv, $"{lun.Path}: {What}");
             var (found, problem) =
                 await GrownPhysicalVolume.PrepareAsync(device, pv, group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes);
             if (problem is not null)

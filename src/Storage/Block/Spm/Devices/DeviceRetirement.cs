@@ -64,6 +64,10 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
     async Task PrepareAsync(PhysicalVolume pv, string what)
     {
         await ReleaseGate.RequireAsync(term.Domain, what);
+        if (UsedBytes(pv) > 0)
+        {
+            Devices.RequirePath(pv, what);
+        }
         foreach (var view in await hosts.OfUsersAsync(what))
         {
             foreach (var target in Group.PhysicalVolumes.Where(other => other.IsAllocatable && other.Uuid != pv.Uuid))
