@@ -94,6 +94,7 @@ static class TemplateVerbs
             var file = FileOf(typed);
             using var image = ImportOptions.Stage(context, parsed, file ?? typed, asked.Format, bytes);
             await RefuseNameOfDiskAsync(parsed, asked);
+            DiskCatalog.WarnOfSnapshotName(context, asked.Alias);
             // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
                 && parsed.GetValue(ImportOptions.Checksum) is null;

@@ -54,10 +54,7 @@ static class TransferVerbs
                 await DiskCatalog.RefuseNameOnHostAsync(CommandContext.Create(), name, request.Volume, node);
             }
             var context = CommandContext.Create(parsed.GetValue(json), stop);
-            if (request.Alias?.Contains('@', StringComparison.Ordinal) == true)
-            {
-                context.Warn($"'{request.Alias}' can be taken for a snapshot because of its '@'. 'spm volume rename' changes the name");
-            }
+            DiskCatalog.WarnOfSnapshotName(context, request.Alias);
             using var image = ImportOptions.Stage(context, parsed, path, parsed.GetValue(format)!, request.VirtualSizeBytes);
             var place = domain is null ? null : StorageKinds.Find(domain, parsed.GetValue(sectorSize));
             var volume = await new ImageImport(context, place, node, parsed.GetValue(wait)).RunAsync(image, request, stop);

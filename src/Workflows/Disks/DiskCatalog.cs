@@ -42,6 +42,15 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         return name;
     }
 
+    /// <summary>For the commands that have always accepted such a name.</summary>
+    public static void WarnOfSnapshotName(WorkflowContext context, string? name)
+    {
+        if (name?.Contains('@', StringComparison.Ordinal) == true)
+        {
+            context.Warn($"'{name}' can be taken for a snapshot because of its '@'. 'spm volume rename' changes the name");
+        }
+    }
+
     /// <summary>A name addresses a disk in all domains of a host, so it must be free in the others, too.</summary>
     /// <inheritdoc cref="OtherDomainsAsync"/>
     public static async Task RefuseNameOnHostAsync(WorkflowContext context, string name, string volume, string? url)
