@@ -32,8 +32,8 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         {
             return;
         }
-        var devices = $"<devices><disk><source image='{disk}'/><target dev='vda'/></disk></devices>";
-        var query = new DefinitionStep(DefinitionAction.Sources, "", $"<domain><name>query</name><uuid>{disk}</uuid>{devices}</domain>");
+        var element = $"<disk><source image='{disk}'/><target dev='vda'/></disk>";
+        var query = new DefinitionStep(DefinitionAction.Sources, "", PortableXml.QueryFor(element));
         var (replies, name) = (await others.AskAllAsync(query, QueryTimeout), alias ?? $"{disk}");
         if (replies.Exists(reply => reply?.Disks is [_, ..]))
         {

@@ -35,6 +35,10 @@ static class PortableXml
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>
         domain.Disks.Where(disk => !disk.ReadOnly && ImageOf(disk) is not null);
 
+    /// <summary>A definition with only this disk element, with which a node is asked whether it has the disk.</summary>
+    public static string QueryFor(string disk) =>
+        $"<domain><name>query</name><uuid>{Guid.AllBitsSet}</uuid><devices>{disk}</devices></domain>";
+
     public static void RequireTargets(DomainXml domain)
     {
         if (domain.Disks.CountBy(disk => disk.Target).Any(same => same.Value > 1 || same.Key.Length == 0))

@@ -79,7 +79,7 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
     /// <summary>Asks the nodes, so that the checks apply to the volume that a start would use.</summary>
     async Task<(RestoreTarget Home, VolumeReply Volume)?> FindAsync(DomainDisk disk)
     {
-        var query = $"<domain><name>query</name><uuid>{original.Uuid}</uuid><devices>{disk.Element}</devices></domain>";
+        var query = PortableXml.QueryFor($"{disk.Element}");
         foreach (var home in domains)
         {
             await using var node = context.Connect(home.Url!);
