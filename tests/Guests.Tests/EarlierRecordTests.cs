@@ -1,4 +1,5 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
 using OvirtSpm.Storage.Block.Domain;
@@ -9,13 +10,16 @@ namespace OvirtSpm.Guests.Tests;
 public sealed class EarlierRecordTests
 {
     [Fact]
-    public async Task A_guest_starts_on_a_branch_that_its_record_names_only_by_its_alias()
+    public async Task Beside_an_earlier_release_a_record_keeps_naming_a_branch_by_its_alias_and_its_guest_starts()
     {
         using var site = new GuestSite();
         var branch = await RegisterOnBranchAsync(site);
+        site.Announce(site.World.Source, knowsRollbacks: false);
 
+        site.Wait(35);
         site.Start(site.World.Spm);
 
+        Assert.True(PortableXml.IsBranchWithoutId(DomainXml.Parse(site.Stored()!.Xml).Disks[0]));
         Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
     }
 
@@ -36,6 +40,25 @@ public sealed class EarlierRecordTests
 
         Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
         Assert.Equal(revision, site.Stored()!.Revision);
+    }
+
+    [Fact]
+    public async Task An_attachment_that_has_its_top_volume_as_its_id_gets_the_id_of_the_disk()
+    {
+        using var site = new GuestSite();
+        await RegisterOnBranchAsync(site);
+        var host = site.World.Spm;
+        var top = site.World.Await(host.CallAsync(node => node.AskAsync(new ListVolumesRequest()))).Single(one => one.Alias == "shop");
+        var (disks, uuid) = (host.Attachments!, Guid.Parse(top.Volume));
+        disks.List.Put(new Attachment(uuid, uuid, "", AttachmentState.Writer));
+
+        var after = site.World.Await(host.CallAsync(async _ =>
+        {
+            await FormerDiskIds.ReplaceAsync(disks);
+            return disks.List.All;
+        }));
+
+        Assert.Equal(top.Image, $"{Assert.Single(after).Disk}");
     }
 
     /// <returns>The branch's id.</returns>

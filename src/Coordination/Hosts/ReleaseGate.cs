@@ -32,6 +32,10 @@ static class ReleaseGate
         }
     }
 
+    /// <summary>Whether every host, including the stopped ones, has announced its support.</summary>
+    public static async Task<bool> IsOpenAsync(IControlArea area, Func<MemberRecord, bool> supports) =>
+        await UnannouncedAsync(area, supports) is [];
+
     static async Task<bool> AreJoiningAsync(IControlArea area, List<(HostRecord Host, MemberRecord? Member)> hosts) =>
         hosts.Count > 0 && await HostWatch.HeldAsync(area) is var held
         && hosts.TrueForAll(one => one.Member is null && held.Any(holder => holder.HostId == one.Host.Host));

@@ -118,6 +118,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 hasRepairedLinks = true;
                 Start("links", "the paths of disks cannot be updated", disks.RepairLinksAsync);
+                Start("ids", "the ids of attached disks cannot be checked", () => FormerDiskIds.ReplaceAsync(disks));
             }
             foreach (var one in disks.List.All)
             {

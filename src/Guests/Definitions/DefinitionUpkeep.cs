@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 
@@ -59,13 +60,27 @@ sealed class DefinitionUpkeep(
         foreach (var guest in guests)
         {
             await PublishAsync(guest, all);
-            await TryAsync(guest, Completing, () => runs.RecordDiskIdsAsync(guest));
+            await TryAsync(guest, Completing, () => RecordDiskIdsAsync(guest));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         await doubles.RecheckAsync(DiskMap.Of(all));
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);
+        }
+    }
+
+    /// <summary>Completes a record of version 1.1.0. The guest is the same, so its revision stays.</summary>
+    async Task RecordDiskIdsAsync(RegisteredGuest guest)
+    {
+        if (guest.Record is not { IsMoving: false } || await sources.TryAddIdsAsync(guest.Definition) is not { } completed)
+        {
+            return;
+        }
+        // R41: an SPM of 1.1.0 can pass a disk's id on to its branch. The support for rollbacks marks a later release.
+        if (host.Membership.IsValid && await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks))
+        {
+            await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{completed.Root}" } : null);
         }
     }
 

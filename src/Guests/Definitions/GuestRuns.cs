@@ -35,24 +35,12 @@ sealed class GuestRuns(
     /// <summary>What this host's last start of the guest has reported.</summary>
     public GuestNotes NotesOf(Guid guest) => Read(guest)?.Notes ?? new();
 
-    /// <summary>Completes a record of version 1.1.0. The guest is the same, so its revision stays.</summary>
-    public async Task<RegisteredGuest> RecordDiskIdsAsync(RegisteredGuest guest)
-    {
-        if (guest.Record is not { IsMoving: false } || await sources.TryAddIdsAsync(guest.Definition) is not { } completed)
-        {
-            return guest;
-        }
-        var xml = $"{completed.Root}";
-        return await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = xml } : null);
-    }
-
     /// <summary>Starts a new run. The guest's disks must be attached, so that no other host can run it.</summary>
     public async Task<RegisteredGuest> BeginAsync(RegisteredGuest guest, DomainXml starting)
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         // If this start is refused, its release must not save anything.
         Close(guest.Uuid);
-        guest = await RecordDiskIdsAsync(guest);
         var (judged, files, notes) = (guest.Valid, FirmwareFiles.Of(starting, folder.Root), new GuestNotes());
         await doubles.RefuseAsync(guest);
         var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
@@ -277,7 +265,7 @@ sealed class GuestRuns(
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
                 + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
         }
-        var registered = RunDisks.Of(guest.Definition);
+        var registered = RunDisks.Of(await sources.TryAddIdsAsync(guest.Definition) ?? guest.Definition);
         if (attached is [] && registered is [])
         {
             throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one, or run "

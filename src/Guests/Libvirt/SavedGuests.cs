@@ -118,7 +118,9 @@ sealed class SavedGuests(LiveHost host, string folder)
     {
         foreach (var top in tops)
         {
-            if (run.Disks.GetValueOrDefault(DiskMap.Of(all).AddressOf(top)) != await ContentOfAsync(top, all))
+            // Version 1.1.0 recorded a disk that shares its image under its top volume.
+            var recorded = run.Disks.GetValueOrDefault(DiskMap.Of(all).AddressOf(top)) ?? run.Disks.GetValueOrDefault(top.Uuid);
+            if (recorded != await ContentOfAsync(top, all))
             {
                 return top;
             }
