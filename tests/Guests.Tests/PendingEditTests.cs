@@ -37,7 +37,8 @@ public sealed class PendingEditTests : IDisposable
     public void A_backup_has_the_firmware_of_the_running_guest(string next)
     {
         var host = site.World.Source;
-        host.Libvirt.Run(site.Render(host, DomainXml.Parse(Xml("", Disks[0], "<os><nvram template='small'/></os>"))));
+        var running = Xml("", Disks[0], "<os><nvram template='small'/></os><features><smm/></features>");
+        host.Libvirt.Run(site.Render(host, DomainXml.Parse(running)));
         Array.ForEach(FilesOf(host), file => ScriptedLibvirt.Write(file, "keys"));
         var edited = PortableXml.Edit(DomainXml.Parse(Xml("", Disks[0], next)), copy => copy.Root.Descendants("tpm").Remove());
         host.Libvirt.Define(site.Render(host, edited));
@@ -47,6 +48,7 @@ public sealed class PendingEditTests : IDisposable
         Assert.Equal(["keys", "keys"], archive.Firmware.Files.Values.Select(System.Text.Encoding.UTF8.GetString));
         Assert.Equal("small", FirmwareOrigin.Of(archive.Definition, FirmwareState.Nvram).Template);
         Assert.Single(PortableXml.EmulatedTpms(archive.Definition.Root));
+        Assert.Single(archive.Definition.Root.Descendants("smm"));
     }
 
     [Theory]

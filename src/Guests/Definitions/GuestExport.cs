@@ -27,35 +27,20 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         var running = await local.RunningAsync(definition);
         var owner = running ?? registered?.Definition ?? definition;
         var firmware = registered is null ? FirmwareFiles.Of(owner, folder.Root).Read() : runs.StateOf(registered);
-        definition = PortableXml.Edit(definition, copy => KeepFirmware(copy, owner));
-        if (running is not null)
+        var chosen = new[] { definition, registered?.Definition }.OfType<DomainXml>().FirstOrDefault(one => Fits(one, owner)) ?? owner;
+        var warnings = FirmwareFiles.Unlocated(chosen).ToList();
+        if (!ReferenceEquals(chosen, definition))
         {
-            definition = PortableXml.Edit(definition, copy => AddDisksInUse(copy, running));
+            warnings.Add($"the backup lacks the edits for the next start of guest '{chosen.Name}', which change its firmware or TPM");
         }
-        return new(Data: new GuestArchive(definition, firmware).Format()) { Warnings = FirmwareFiles.Unlocated(definition) };
+        var complete = PortableXml.Edit(chosen, copy => AddDisksInUse(copy, running ?? definition));
+        return new(Data: new GuestArchive(complete, firmware).Format()) { Warnings = warnings };
     }
 
-    /// <summary>Undoes the edits for the next start that do not fit the saved firmware state.</summary>
-    /// <param name="owner">The definition that the state belongs to.</param>
-    static void KeepFirmware(DomainXml definition, DomainXml owner)
-    {
-        bool Fits(string part) => FirmwareFiles.Of(definition, "").Parts.Contains(part)
-            && !FirmwareOrigin.Of(definition, part).ConflictsWith(FirmwareOrigin.Of(owner, part));
-        static bool IsFirmware(XElement element) => element.Name.LocalName is "firmware" or "loader" or "nvram";
-
-        var changed = FirmwareFiles.Of(owner, "").Parts.Where(part => !Fits(part)).ToList();
-        if (changed.Contains(FirmwareState.Tpm))
-        {
-            definition.Root.Elements("devices").Elements("tpm").Remove();
-            definition.Root.Element("devices")?.Add(owner.Root.Elements("devices").Elements("tpm"));
-        }
-        if (changed.Contains(FirmwareState.Nvram) && definition.Root.Element("os") is { } os)
-        {
-            os.Elements().Where(IsFirmware).Remove();
-            os.Add(owner.Root.Elements("os").Elements().Where(IsFirmware));
-            os.SetAttributeValue("firmware", owner.Root.Element("os")?.Attribute("firmware")?.Value);
-        }
-    }
+    /// <summary>Whether a definition can use the firmware state of another one.</summary>
+    static bool Fits(DomainXml definition, DomainXml owner) => FirmwareFiles.Of(owner, "").Parts.All(part =>
+        FirmwareFiles.Of(definition, "").Parts.Contains(part)
+        && !FirmwareOrigin.Of(definition, part).ConflictsWith(FirmwareOrigin.Of(owner, part)));
 
     static void AddDisksInUse(DomainXml definition, DomainXml running)
     {

@@ -11,7 +11,7 @@ interface ILibvirtDomains
     /// <param name="guest">A name or UUID.</param>
     Task<DomainXml> DefinitionAsync(string guest);
 
-    /// <summary>The XML of the running guest, or the definition of a stopped one.</summary>
+    /// <summary>The XML of the running guest with its passwords, or the definition of a stopped one.</summary>
     Task<DomainXml> CurrentAsync(Guid guest);
 
     Task DefineAsync(DomainXml domain);

@@ -16,7 +16,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     public async Task<DomainXml> DefinitionAsync(string guest) =>
         DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--inactive", "--security-info"));
 
-    public Task<DomainXml> CurrentAsync(Guid guest) => Virsh.CurrentAsync($"{guest}");
+    public async Task<DomainXml> CurrentAsync(Guid guest) =>
+        DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{guest}", "--security-info"));
 
     public Task DefineAsync(DomainXml domain) => Virsh.DefineAsync(domain);
 
