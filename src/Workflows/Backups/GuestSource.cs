@@ -70,6 +70,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
         }
+        DoubtfulBackup.WarningsOf(stored, archive.Definition, catalog).ToList().ForEach(context.Warn);
         WarnOfInstants();
         if (archive.FirmwareWarning is { } fault)
         {

@@ -1,0 +1,25 @@
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Workflows.Backups;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+public sealed class DoubtfulBackupTests
+{
+    /// <param name="source">The attributes in the definition. The backup is of 'db'.</param>
+    [Theory]
+    [InlineData("alias='db' branch='yes'", false, false)]
+    [InlineData("alias='trial' branch='yes'", false, true)]
+    [InlineData("alias='trial' branch='yes'", true, true)]
+    [InlineData("alias='trial' branch='yes' disk='ffffffff-ffff-ffff-ffff-ffffffffffff'", true, true)]
+    [InlineData("alias='former'", false, true)]
+    [InlineData("alias='former'", true, false)]
+    public void A_backup_under_another_name_is_doubtful_unless_its_id_proves_the_disk(string source, bool hasId, bool isDoubtful)
+    {
+        var db = Samples.Disk(1, "db");
+        var disk = new DomainDisk(XElement.Parse($"<disk><source image='{db.Image}' {source}/><target dev='vda'/></disk>"));
+        var backup = Samples.Manifest(db, "a") with { Disk = hasId ? db.Image : null };
+
+        Assert.Equal(isDoubtful, DoubtfulBackup.MayBeOfOtherDisk(backup, disk));
+    }
+}
