@@ -17,6 +17,9 @@ enum KeepReason
 
     ManualArchive,
     RecentArchive,
+
+    /// <summary>Another disk of the guest has not been saved since, so the newer archives mix two times.</summary>
+    LastWholeArchive,
 }
 
 /// <summary>Which of a disk's automatic backups can be deleted, provided that those that the plan counts on are intact.</summary>
@@ -60,6 +63,9 @@ sealed record RetentionPlan(
             .SelectMany(ofGuest => GuestArchives.NewestFirst(ofGuest, catalog).Take(keep)).ToList();
         Spare(archives.Except(automatic).SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.ManualArchive);
         Spare(countedArchives.SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.RecentArchive);
+        var used = countedArchives.SelectMany(archive => archive.BackupsIn(catalog), (archive, backup) => (archive.Uuid, backup.Folder));
+        var whole = automatic.IntersectBy(used, archive => (archive.Uuid, archive.Folder));
+        Spare(whole.SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.LastWholeArchive);
 
         var unneeded = series.FindAll(backup => !roots.ContainsKey(catalog.ChainOf(backup)[0]));
         var kept = series.Except(unneeded).ToDictionary(backup => backup, backup => roots[catalog.ChainOf(backup)[0]]);

@@ -18,6 +18,7 @@ public sealed class RetentionPlanTests
     [InlineData("no newer archives", "RecentArchive", "")]
     [InlineData("newer archives are damaged", "RecentArchive", "")]
     [InlineData("newer archives are of a namesake", "RecentArchive", "")]
+    [InlineData("newer archives have an old disk", "LastWholeArchive", "")]
     public void H14_the_oldest_chain_goes_unless_there_is_a_reason_to_keep_it(string state, string? reason, string deletedArchives)
     {
         List<BackupManifest> manifests = [.. "abcde".Select((name, index) => Manifest(db, $"{name}", hoursAgo: 100 - index) with
@@ -29,6 +30,7 @@ public sealed class RetentionPlanTests
             manifests[1] = manifests[1] with { Taken = Now };
         }
         manifests.Add(Manifest(data, "m") with { Number = null });
+        manifests.Add(Manifest(data, "b") with { Number = 1 });
         if (state == "manual increment")
         {
             manifests.Add(Manifest(db, "n", hoursAgo: 98.5) with { Number = null, Base = "b" });
@@ -37,6 +39,8 @@ public sealed class RetentionPlanTests
         {
             "archive of each night" or "newer archives are damaged" => [.. "abcde".Select(name => Archive($"{name}"))],
             "manual archive" => [Archive("m") with { Disks = [Entry(data, "m"), Entry(db, "b")] }, Archive("d"), Archive("e")],
+            "newer archives have an old disk" =>
+                [.. "bde".Select(name => Archive($"{name}") with { Disks = [Entry(db, $"{name}"), Entry(data, "b")] })],
             "no newer archives" => [Archive("b")],
             "newer archives are of a namesake" => [Archive("b") with { Uuid = Guid.AllBitsSet }, Archive("d"), Archive("e")],
             _ => [],
