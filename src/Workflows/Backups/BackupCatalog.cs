@@ -89,10 +89,17 @@ sealed partial class BackupCatalog
         const string Prefix = ".*-????????.qcow2.", Suffix = ".part";
         var parts = cache.Listing.Read().Where(entry =>
             entry.IsFolder && FileSystemName.MatchesSimpleExpression($"{Prefix}*{Suffix}", Path.GetFileName(entry.Path)));
-        foreach (var folder in parts.Select(part => Path.GetDirectoryName(part.Path)!).Distinct())
+        foreach (var inFolder in parts.Select(part => part.Path).GroupBy(part => Path.GetDirectoryName(part)!).ToList())
         {
-            ScratchDirectory.RemoveLeftovers(folder, Prefix, Suffix);
-            BackupPruning.RemoveIfEmpty(folder);
+            ScratchDirectory.RemoveLeftovers(inFolder.Key, Prefix, Suffix);
+            // A run removes its directory after it has written the manifest, so these files never were backups.
+            var files = inFolder.Where(part => !Directory.Exists(part)).Select(ExportTarget.TargetOf);
+            foreach (var orphan in files.Where(file => File.Exists(file) && !File.Exists(BackupManifest.PathOf(file))))
+            {
+                File.Delete(orphan);
+                NoteChange(inFolder.Key);
+            }
+            BackupPruning.RemoveIfEmpty(inFolder.Key);
         }
     }
 

@@ -44,6 +44,13 @@ sealed class ExportTarget : IDisposable
         return new ExportTarget(target, replace, ScratchDirectory.Create(place, prefix, Suffix));
     }
 
+    /// <summary>The file for which a temporary directory was created.</summary>
+    public static string TargetOf(string directory)
+    {
+        var name = System.IO.Path.GetFileName(directory)[1..^Suffix.Length];
+        return System.IO.Path.Combine(System.IO.Path.GetDirectoryName(directory)!, name[..name.LastIndexOf('.')]);
+    }
+
     /// <returns>The file's final path.</returns>
     public string Publish()
     {

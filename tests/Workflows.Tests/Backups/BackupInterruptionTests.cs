@@ -21,6 +21,29 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
     public ValueTask DisposeAsync() => world.DisposeAsync();
 
     [Theory]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
+    [InlineData(false, false, true)]
+    public async Task A_file_without_a_manifest_is_removed_only_if_its_run_was_killed(bool wasKilled, bool hasManifest, bool stays)
+    {
+        var backup = world.Catalog.All[0];
+        if (!hasManifest)
+        {
+            File.Delete(BackupManifest.PathOf(backup.File));
+        }
+        var part = Directory.CreateDirectory($"{backup.Folder}/.{Path.GetFileName(backup.File)}.0123abcd.part", BackupFolder.Private);
+        await using var inUse = File.Create($"{part.FullName}/lock");
+        if (wasKilled)
+        {
+            inUse.Close();
+        }
+
+        world.Catalog.RemoveLeftovers();
+
+        Assert.Equal(stays, File.Exists(backup.File));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_backup_never_leaves_an_archive_that_cannot_be_restored(bool isRunning)
