@@ -69,4 +69,8 @@ public sealed record DeviceViewReply(string Domain, int HostId, ulong Generation
 }
 
 /// <param name="Bytes">The size of the LUN; 0 if the host does not see it.</param>
-public sealed record SeenDevice(string PvUuid, long Bytes, string Problem = "");
+public sealed record SeenDevice(string PvUuid, long Bytes, string Problem = "")
+{
+    /// <summary>The host has no usable path to the LUN, or cannot read it. Version 1.1.0 omits this field.</summary>
+    public bool? IsFailing { get; init; }
+}

@@ -14,8 +14,11 @@ sealed class OwnDeviceView(PoolDomain domain, Membership membership, VolumeActiv
         var others = domain.Lun.Others;
         await domain.Lun.RefreshSizeAsync();
         var stale = await activator.Relocation.FollowAsync();
-        var devices = domain.Latest.PhysicalVolumes
-            .Select(pv => new SeenDevice($"{pv.Uuid}", domain.Devices.SizeOf(pv) ?? 0, others.Problem(pv.Uuid))).ToList();
+        var failing = domain.Devices.Failing().Select(pv => pv.Uuid).ToList();
+        SeenDevice Describe(PhysicalVolume pv) =>
+            new($"{pv.Uuid}", domain.Devices.SizeOf(pv) ?? 0, others.Problem(pv.Uuid)) { IsFailing = failing.Contains(pv.Uuid) };
+
+        var devices = domain.Latest.PhysicalVolumes.Select(Describe).ToList();
         if (LvmUuid.TryParse(request.Candidate.AsSpan(), out var candidate))
         {
             var (found, problem) = await others.FindAsync(candidate, request.Hint ?? "");

@@ -80,6 +80,7 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
         var room = Math.Max(0, (SpaceRules.Of(Group, Devices) with { FreeBytes = free }).MaintenanceBytes);
         if (UsedBytes(pv) > room)
         {
+            Devices.Failing().ToList().ForEach(target => Devices.RequirePath(target, what));
             throw Refusal.NoSpace($"{what}: volumes use {SizeText.Format(UsedBytes(pv))} of it, and the other LUNs have room for "
                 + $"{SizeText.Format(room)}{(room < free ? " above the reserve" : "")}. Add or enlarge a LUN, or delete volumes.");
         }

@@ -6,9 +6,13 @@ sealed record DeviceView(string Host, DeviceViewReply Reply)
 {
     public long SizeOf(LvmUuid pv) => Device(pv)?.Bytes ?? 0;
 
-    /// <exception cref="Refusal">The host does not see the LUN, or sees fewer bytes of it.</exception>
+    /// <exception cref="Refusal">The host does not see the LUN, cannot read it, or sees fewer bytes of it.</exception>
     public void Require(LvmUuid pv, string path, long bytes, string what)
     {
+        if (Device(pv) is { IsFailing: true })
+        {
+            throw Refusal.Conflict($"{what}: {Host} cannot read {path}. Repair its paths there first.");
+        }
         if (SizeOf(pv) is var seen && seen < bytes)
         {
             throw Refusal.Conflict(seen > 0
