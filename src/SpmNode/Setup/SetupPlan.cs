@@ -133,8 +133,18 @@ sealed record SetupPlan(
         var url = choice.Address is { } address
             ? $"http://{Listen(address)}"
             : traces.Select(trace => trace.Record?.Url).OfType<string>().FirstOrDefault(OwnAddress.LeadsHere);
-        var verdict = new HostRecognition(claim with { Self = self with { Url = url ?? "" } }).Decide(traces);
-        foreach (var warning in verdict.Warnings)
+        IReadOnlyList<string> warnings;
+        try
+        {
+            warnings = new HostRecognition(claim with { Self = self with { Url = url ?? "" } }).Decide(traces).Warnings;
+        }
+        catch (Refusal objection) when (traces.Any(one => one is { HasOwnMachineId: true, HasEntries: true }
+            && one.Record?.BootId == self.BootId))
+        {
+            // A node of this machine has another state directory. That needs an option which only 'spm node' has.
+            warnings = [objection.Message];
+        }
+        foreach (var warning in warnings)
         {
             Console.Error.WriteLine($"spm: warning: {PlainText.Line(warning)}");
         }
