@@ -59,7 +59,7 @@ static class LocalDomain
 
     public const string NoChains =
         "on local storage a snapshot is a separate volume. Take one with 'spm volume create --parent DISK', "
-            + "or back the disk up with 'spm volume export'; the guest can keep running.";
+            + "or back the disk up with 'spm volume export'; the guest can keep running. To go back, give the guest that volume.";
 
     public const string NotMoved = "volumes on local storage share blocks with each other, "
         + "so they can be copied but not moved: use 'spm volume create --from', or 'spm volume export' and then 'spm volume import'.";

@@ -47,8 +47,8 @@ static class NodeWarnings
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            Add(Care, $"{KnownHost.Label(host, name)} is running, but this host cannot reach it over the network: "
-                + "check the network between the two");
+            Add(Care, $"{KnownHost.Label(host, name)} holds its host id, but this host cannot reach it over the network: "
+                + "check its power, and the network between the two");
         }
         starved.ToList().ForEach(guest => Add(Bad, guest));
         Add(Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);

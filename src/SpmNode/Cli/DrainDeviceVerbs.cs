@@ -38,7 +38,7 @@ static class DrainDeviceVerbs
             var reply = await EarlierSpm.AskAsync(node, new RemoveDeviceRequest(NameOf(parsed.GetValue(device)!)), stop);
             Output.Print(parsed.GetValue(json), reply, PlainText.Line(
                 $"{reply.Path} removed: {SizeText.Format(reply.FreeBytes)} free"
-                + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'wipefs -a' before you reuse it")));
+                + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'blkdiscard --force --zeroout' before you reuse it")));
         });
         return command.In(DomainScope.Home);
     }

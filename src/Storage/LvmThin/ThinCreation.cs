@@ -47,7 +47,7 @@ sealed class ThinCreation(ThinStore store)
                 : throw Refusal.Unsupported($"{what}: it is fully allocated (--preallocate) and cannot share blocks. "
                     + "'spm volume export' and 'spm volume import' create a copy that can.");
         }
-        return await DraftAsync(notes with { IsWhole = false }, isHidden: false, async (group, name, tags) =>
+        return await DraftAsync(notes with { IsWhole = false }, isHidden: false, what: what, make: async (group, name, tags) =>
         {
             await store.Lvm.RunAsync(what, "lvcreate", ["-s", "-kn", "-prw", "-n", name, .. tags, store.NameOf(origin)]);
             if (notes.SizeBytes > origin.Logical.SizeBytes)
@@ -63,9 +63,11 @@ sealed class ThinCreation(ThinStore store)
     static string PoolOf(ThinGroup group) => $"{group.Group.Name}/{group.Pool.Name}";
 
     /// <param name="isHidden">Use a temporary name until the volume is published.</param>
-    async Task<ThinDraft> DraftAsync(VolumeNotes notes, bool isHidden, Func<ThinGroup, string, IEnumerable<string>, Task> make)
+    /// <param name="what">The start of the error message if the pool is full.</param>
+    async Task<ThinDraft> DraftAsync(
+        VolumeNotes notes, bool isHidden, Func<ThinGroup, string, IEnumerable<string>, Task> make, string? what = null)
     {
-        await store.Pool.ReadyAsync($"volume {LocalDescription.Called(notes)} was not created");
+        await store.Pool.ReadyAsync(what ?? $"volume {LocalDescription.Called(notes)} was not created");
         var (group, name) = await NameAsync(notes, isHidden);
         var turn = group.Finished.FirstOrDefault(volume => volume.Notes.Uuid == notes.Uuid)?.Turn + 1;
         var draft = new ThinDraft(store, name, notes, () => pending.TryRemove(name, out _));

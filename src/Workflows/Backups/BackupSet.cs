@@ -87,10 +87,12 @@ static class BackupSet
         }
         var ofDisk = catalog.Named(disk).Union(await origins.NamedInOtherPoolAsync(catalog, disk)).ToList();
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
-        if (found.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image})").Distinct().ToList() is { Count: > 1 } names)
+        if (found.DistinctBy(one => ($"{one.Disk}", one.Disk.Branch ?? one.Disk.Image)).ToList() is { Count: > 1 } disks)
         {
+            var names = disks.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image}, last in '{one.Manifest.Checkpoint}')");
+            var key = disks.DistinctBy(one => $"{one.Disk}").Count() > 1 ? "its name or its UUID" : "its UUID";
             throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. "
-                + "Select one with --disk, by its name or its UUID.");
+                + $"Select one with --disk, by {key}.");
         }
         var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
