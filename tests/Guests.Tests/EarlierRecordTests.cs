@@ -1,6 +1,8 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Tests.Model;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
@@ -61,14 +63,30 @@ public sealed class EarlierRecordTests
         Assert.Equal(top.Image, $"{Assert.Single(after).Disk}");
     }
 
+    [Fact]
+    public async Task G7_the_entry_of_a_run_before_the_branch_neither_blocks_a_saved_guest_nor_lets_it_resume_after_a_revert()
+    {
+        using var site = new GuestSite();
+        await RegisterOnBranchAsync(site);
+        var all = (await LunReader.ViewAsync(await PoolDomain.OpenAsync(site.World.Lun))).Volumes;
+        var top = DiskMap.Of(all).Tops.Single(one => one.Alias == "shop");
+        var earlier = $"1048576 {top.Parent} 1";
+        bool Resumes(Guid savedTop, string content) => new ResumedDisk(top, [savedTop, top.Parent]).IsUnchanged(
+            new Dictionary<Guid, string> { [top.Slot!.Image] = earlier, [savedTop] = $"1048576 {savedTop} 2" }, content, DiskMap.Of(all));
+
+        Assert.True(Resumes(top.Uuid, $"1048576 {top.Uuid} 2"));
+        Assert.False(Resumes(top.Uuid, $"1048576 {top.Uuid} 3"));
+        Assert.False(Resumes(Guid.NewGuid(), earlier));
+    }
+
     /// <returns>The branch's id.</returns>
     static async Task<Guid> RegisterOnBranchAsync(GuestSite site)
     {
         var (lower, image, branch) = ($"{Guid.NewGuid()}", $"{Guid.NewGuid()}", Guid.NewGuid());
         site.World.Await(site.World.Spm.CallAsync(async node =>
         {
-            await node.AskAsync(new CreateVolumeRequest(lower, image, 1 << 20, "cow", "shop"));
-            await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", null, Parent: lower));
+            await node.AskAsync(new CreateVolumeRequest(lower, image, 1 << 20, "cow", "base"));
+            await node.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "shop", Parent: lower));
             return await node.AskAsync(new CreateVolumeRequest($"{branch}", null, 0, "cow", "trial", Parent: lower));
         }));
         // The test's imager gives an overlay no qcow2 header, which an activation needs.

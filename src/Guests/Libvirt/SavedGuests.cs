@@ -51,6 +51,8 @@ sealed class SavedGuests(LiveHost host, string folder)
         try
         {
             var all = await host.Volumes.ReadAsync();
+            // Only a start that has failed needs the entries of the run before it.
+            disks = run.IsMarked ? [] : disks;
             foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
             {
                 disks = DiskMap.Of(all).FindAddress(disk) is { } top ? disks.SetItem(disk, await ContentOfAsync(top, all)) : disks;
@@ -63,16 +65,16 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
     }
 
-    /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
+    /// <param name="disks">The saved domain's writable disks.</param>
     /// <exception cref="Refusal">A disk may have changed since the save.</exception>
-    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
         var waiver = Path.Combine(folder, $"{saved.Uuid}.unchanged");
         if (File.Exists(waiver))
         {
             File.Delete(waiver);
         }
-        else if (await FindChangeAsync(saved, tops, all) is { } change)
+        else if (await FindChangeAsync(saved, disks, all) is { } change)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
@@ -95,10 +97,10 @@ sealed class SavedGuests(LiveHost host, string folder)
             return false;
         }
         var all = await host.Volumes.ReadAsync();
-        return await FindChangedAsync(run, tops.Select(top => VolumeLookup.Find(top, all)), all) is null;
+        return await FindChangedAsync(run, tops.Select(top => new ResumedDisk(VolumeLookup.Find(top, all), [])), all) is null;
     }
 
-    async Task<string?> FindChangeAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    async Task<string?> FindChangeAsync(DomainXml saved, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
         if (run is not { HasEnded: true })
@@ -110,19 +112,17 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return await FindChangedAsync(run, tops, all) is { } top
+        return await FindChangedAsync(run, disks, all) is { } top
             ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
     }
 
-    async Task<VolumeInfo?> FindChangedAsync(Run run, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    async Task<VolumeInfo?> FindChangedAsync(Run run, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
-        foreach (var top in tops)
+        foreach (var disk in disks)
         {
-            // Version 1.1.0 recorded a disk that shares its image under its top volume.
-            var recorded = run.Disks.GetValueOrDefault(DiskMap.Of(all).AddressOf(top)) ?? run.Disks.GetValueOrDefault(top.Uuid);
-            if (recorded != await ContentOfAsync(top, all))
+            if (!disk.IsUnchanged(run.Disks, await ContentOfAsync(disk.Top, all), DiskMap.Of(all)))
             {
-                return top;
+                return disk.Top;
             }
         }
         return null;
