@@ -87,6 +87,9 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         checks.TryRemove(guest.Uuid, out _);
     }
 
+    /// <summary>The definition has got a new revision, so a return to its former content is an edit.</summary>
+    public void ForgetAccepted(RegisteredGuest guest) => folder.Write($".{guest.Uuid}.defined", "");
+
     /// <summary>H12: a migration can replace this host's definition. Its hook cannot ask libvirt, so the last check decides.</summary>
     public void KeepEdits(RegisteredGuest guest, GuestNotes notes)
     {

@@ -127,6 +127,10 @@ sealed class Registration(
         {
             var isPersistent = File.Exists(folder.DefinitionOf(guest.Name));
             await folder.Libvirt.MarkAsync(guest.Uuid, isLive: !isPersistent, guest.Valid.Revision);
+            if (before != guest.Valid.Revision)
+            {
+                local.ForgetAccepted(guest);
+            }
         }
         if (disk is not null && PortableXml.IdOf(disk) is { } id && await local.RunningAsync(portable) is { } running
             && RunDisks.Of(running).Contains(id))
