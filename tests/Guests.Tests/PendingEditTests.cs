@@ -51,6 +51,53 @@ public sealed class PendingEditTests : IDisposable
         Assert.Single(archive.Definition.Root.Descendants("smm"));
     }
 
+    [Fact]
+    public void A_disk_that_only_the_running_guest_has_brings_its_controller_and_no_IO_thread()
+    {
+        var (host, defined) = (site.World.Source, DomainXml.Parse(Xml("", Disks[0])));
+        var disk = XElement.Parse(DiskXml("sda", Disks[1]));
+        disk.Add(XElement.Parse("<address type='drive' controller='0'/>"));
+        var controller = XElement.Parse("<controller type='scsi' index='0' model='virtio-scsi'/>");
+        var running = site.Render(host, PortableXml.Edit(defined, copy => copy.Root.Element("devices")!.Add(disk, controller)));
+        host.Libvirt.Run(PortableXml.Edit(running, copy => copy.Disks[1].Element.Element("driver")!.SetAttributeValue("iothread", 1)));
+        host.Libvirt.Define(site.Render(host, defined));
+
+        var archived = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition;
+
+        Assert.Null(Assert.Single(archived.Disks, one => one.Target == "sda").Driver("iothread"));
+        Assert.Equal("virtio-scsi", Assert.Single(archived.Root.Descendants("controller")).Attribute("model")?.Value);
+    }
+
+    [Fact]
+    public void A_backup_of_the_running_definition_is_not_tied_to_the_processor_of_this_host()
+    {
+        var host = site.World.Source;
+        var running = Xml("", Disks[0], "<os firmware='efi'/><cpu mode='custom'><model>EPYC</model></cpu>");
+        host.Libvirt.Run(site.Render(host, DomainXml.Parse(running)));
+        host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0], "<os/><cpu mode='host-model'/>"))));
+
+        var archived = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition.Root;
+
+        Assert.NotNull(archived.Element("os")!.Attribute("firmware"));
+        Assert.Equal(("host-model", false), (archived.Element("cpu")!.Attribute("mode")!.Value, archived.Element("cpu")!.HasElements));
+    }
+
+    [Fact]
+    public void Removing_a_disk_that_was_just_attached_is_an_edit()
+    {
+        var host = site.World.Source;
+        host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0]))));
+        site.Step(host, DefinitionAction.Register);
+        var disk = XElement.Parse(DiskXml("vdb", Disks[1]));
+        host.Libvirt.Define(site.Render(host, PortableXml.Edit(DefinedOn(host)!, copy => copy.Root.Element("devices")!.Add(disk))));
+        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vdb"]));
+        host.Libvirt.Define(PortableXml.Edit(DefinedOn(host)!, copy => copy.Disks[1].Element.Remove()));
+
+        site.Start(host);
+
+        Assert.Equal("vda", Assert.Single(DefinedOn(host)!.Disks).Target);
+    }
+
     [Theory]
     [InlineData("<os><boot dev='hd'/></os>", "", 1)]
     [InlineData("<os/>", "<boot order='1'/>", 1)]

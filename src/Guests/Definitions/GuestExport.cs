@@ -27,7 +27,8 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         var running = await local.RunningAsync(definition);
         var owner = running ?? registered?.Definition ?? definition;
         var firmware = registered is null ? FirmwareFiles.Of(owner, folder.Root).Read() : runs.StateOf(registered);
-        var chosen = new[] { definition, registered?.Definition }.OfType<DomainXml>().FirstOrDefault(one => Fits(one, owner)) ?? owner;
+        var chosen = new[] { definition, registered?.Definition }.OfType<DomainXml>().FirstOrDefault(one => Fits(one, owner))
+            ?? PortableXml.Edit(owner, copy => RemoveValuesOfRun(copy, definition));
         var warnings = FirmwareFiles.Unlocated(chosen).ToList();
         if (!ReferenceEquals(chosen, definition))
         {
@@ -42,6 +43,21 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         FirmwareFiles.Of(definition, "").Parts.Contains(part)
         && !FirmwareOrigin.Of(definition, part).ConflictsWith(FirmwareOrigin.Of(owner, part)));
 
+    /// <summary>libvirt adds this host's processor and the paths of this run's channels when it starts a guest.</summary>
+    static void RemoveValuesOfRun(DomainXml running, DomainXml definition)
+    {
+        static bool IsModel(XElement element) => element.Name.LocalName is "model" or "vendor" or "feature";
+
+        if (definition.Root.Element("cpu") is { } defined && running.Root.Element("cpu") is { } cpu)
+        {
+            cpu.ReplaceAttributes(defined.Attributes());
+            cpu.Elements().Where(IsModel).Remove();
+            cpu.AddFirst(defined.Elements().Where(IsModel));
+        }
+        running.Root.Elements("devices").Elements("channel").Elements("source")
+            .Where(source => source.Attribute("path")?.Value.Contains("/qemu/channel/", StringComparison.Ordinal) == true).Remove();
+    }
+
     static void AddDisksInUse(DomainXml definition, DomainXml running)
     {
         foreach (var disk in running.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
@@ -53,8 +69,25 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
             }
             // A disk that is writable in either element must not appear twice.
             same.Where(one => !(one.ReadOnly && disk.ReadOnly) && one.Element.Parent is not null).Select(one => one.Element).Remove();
-            disk.Element.Elements("alias").Remove();
-            PortableXml.SetDisk(definition, disk.Target, disk);
+            PortableXml.SetDisk(definition, disk.Target, new DomainDisk(Detached(disk.Element)));
+            var index = disk.Element.Element("address")?.Attribute("controller")?.Value;
+            if (ScsiController(definition, index) is null && ScsiController(running, index) is { } controller)
+            {
+                // libvirt would add its default model, for which the guest may have no driver.
+                definition.Root.Element("devices")!.Add(new XElement("controller", controller.Attributes()));
+            }
         }
     }
+
+    /// <summary>A copy without the run's device name, and without I/O threads, which another definition may not have.</summary>
+    static XElement Detached(XElement disk)
+    {
+        var copy = new XElement(disk);
+        copy.Elements("alias").Concat(copy.Elements("driver").Elements("iothreads")).Remove();
+        copy.Elements("driver").Attributes("iothread").Remove();
+        return copy;
+    }
+
+    static XElement? ScsiController(DomainXml domain, string? index) => domain.Root.Elements("devices").Elements("controller")
+        .FirstOrDefault(one => (one.Attribute("type")?.Value, one.Attribute("index")?.Value) == ("scsi", index));
 }
