@@ -55,7 +55,7 @@ sealed class DeviceMapper : IDeviceMapper
             {
                 mapper.control.Dispose();
                 throw Refusal.Conflict($"another node on this host maps volumes of domain {domain} ({path} is locked). Stop it, "
-                    + "or start this one with --activation nbd.");
+                    + "or start this one with --activation nbd. A node that was just stopped keeps the lock while a LUN queues its I/O.");
             }
         }
     }

@@ -38,6 +38,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
             var chain = Chain(view, reference);
             foreach (var layer in chain)
             {
+                domain.Devices.RequirePaths(view.Group, layer.Name, $"volume {layer.Name} cannot be used");
                 if (await view.HeaderFaultAsync(layer) is { } fault)
                 {
                     throw Refusal.Conflict($"volume {layer.Name} cannot be used: {fault}.");

@@ -3,11 +3,12 @@ using OvirtSpm.Formats.Qcow2;
 namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>R51: stops mapping the end of a read-only volume, so that the SPM can free it.</summary>
-sealed class TableShortening(ActiveVolumes active)
+sealed class TableShortening(PoolDomain domain, ActiveVolumes active)
 {
     /// <returns>Whether this host maps nothing beyond the limit. A writable table, and one that the image needs, are kept.</returns>
     public async Task<bool> ShortenAsync(VolumeLimit limit)
     {
+        domain.Devices.RequirePaths(domain.Latest, $"{limit.Volume}", $"volume {limit.Volume} cannot be measured");
         await active.Changing.WaitAsync();
         try
         {

@@ -26,7 +26,7 @@ sealed class VolumeActivator
         deactivator = new VolumeDeactivator(domain, membership, maps, active, Restorer, clock, log);
         leases = new ExclusiveLeases(domain, membership, active, deactivator, clock, log);
         Relocation = new RelocationFollower(domain, maps, active, clock);
-        Shortening = new TableShortening(active);
+        Shortening = new TableShortening(domain, active);
         Modes = new AccessModes(domain, membership, maps, active, leases, Relocation, clock);
         Shutdown = new VolumeShutdown(domain, membership, maps, active, deactivator, log);
     }

@@ -41,6 +41,16 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
         }
     }
 
+    /// <summary>Like <see cref="RequirePath"/>, for the further devices on which a volume lies.</summary>
+    public void RequirePaths(VolumeGroup group, string volume, string what)
+    {
+        var areas = group.Find(volume)?.Segments.SelectMany(segment => segment.Areas) ?? [];
+        foreach (var index in areas.Select(area => area.PvIndex).Where(index => index > 0).Distinct())
+        {
+            RequirePath(group.PhysicalVolumes[index], what);
+        }
+    }
+
     /// <summary>Devices that were enlarged, and that this host still sees at their old size.</summary>
     public IEnumerable<PhysicalVolume> Short() => latest().PhysicalVolumes.Where(pv => SizeOf(pv) < latest().EndOf(pv));
 

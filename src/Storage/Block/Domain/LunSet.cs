@@ -250,14 +250,15 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     {
         // Yield, because the caller holds the lock.
         await Task.Yield();
-        foreach (var pv in wanted)
+        // A device that hangs must not delay the others.
+        await Task.WhenAll(wanted.Select(async pv =>
         {
             var problem = await TryAttachAsync(pv, group);
             if (problem is not null)
             {
                 missing[pv.Uuid] = (problem, clock.GetTimestamp());
             }
-        }
+        }));
     }
 
     /// <returns>Why the device cannot be used; null on success.</returns>

@@ -14,6 +14,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
     /// <summary>A candidate that queues its I/O must not hide the other LUNs. After this time, it counts as one that fails.</summary>
     static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(10);
 
+    static readonly KernelMultipath Multipath = new(new MultipathDaemon(TimeProvider.System));
+
     /// <summary>The reads that have exceeded that limit, by path. Such a path gets no further one.</summary>
     readonly ConcurrentDictionary<string, Task> hanging = [];
 
@@ -36,6 +38,12 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
             : "none of the devices configured on this host carries its label";
         foreach (var path in candidates.Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
         {
+            // A queued read would delay the other candidates, and the end of this process.
+            if (Multipath.Find(path) is { Usable: 0 })
+            {
+                problem = $"{path} has no usable path";
+                continue;
+            }
             if (await OpenIfAsync(path, pv, ProbeLimit) is not { } device)
             {
                 continue;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.Storage.Block.Domain.Paths;
@@ -9,7 +10,7 @@ namespace OvirtSpm.Storage.Block.Kernel;
 sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
 {
     readonly Lazy<DeviceMapper?> mapper = new(DeviceMapper.TryOpen);
-    readonly Dictionary<string, string?> wwids = [];
+    readonly ConcurrentDictionary<string, string?> wwids = [];
 
     public MultipathMap? Find(string path)
     {

@@ -28,27 +28,6 @@ public sealed class DeviceGrowthTests
     }
 
     [Fact]
-    public async Task A_LUN_without_a_path_is_neither_resized_nor_drained()
-    {
-        var pool = await LeadAsync(growth: Gib);
-        pool.Term.Domain.Devices.HasNoPath = path => path != "a";
-
-        await pool.RefusedAsync(new ResizeDevicesRequest(), "has no usable path");
-        await pool.RefusedAsync(new DrainDeviceRequest("b"), "has no usable path");
-    }
-
-    [Fact]
-    public async Task No_volume_is_moved_to_a_LUN_to_which_a_host_with_active_volumes_has_no_path()
-    {
-        var pool = await LeadAsync();
-        var host = await pool.JoinAsync();
-        await host.Activator.ActivateAsync("disk", readOnly: true);
-        host.Domain.Devices.HasNoPath = path => path != "a";
-
-        await pool.RefusedAsync(new DrainDeviceRequest("b"), "'host2' (host id 2) cannot read");
-    }
-
-    [Fact]
     public async Task R42_the_old_metadata_area_is_not_allocated_while_a_host_may_still_write_to_it()
     {
         var pool = await LeadAsync(growth: Gib);

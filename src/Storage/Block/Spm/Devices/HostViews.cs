@@ -81,6 +81,10 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
                 why = $"the node at {url} does not hold that host id";
             }
         }
+        catch (Refusal refused) when (refused is { Code: RefusalCode.Conflict, TransportError: null } && request.Shorten is not null)
+        {
+            throw Refusal.Conflict($"{what} on {name}: {refused.Message}");
+        }
         catch (Refusal refused)
         {
             why = refused.Message.TrimEnd('.');

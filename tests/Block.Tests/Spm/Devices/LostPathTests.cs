@@ -1,0 +1,73 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.LvmMetadata.Model;
+using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Tests.Doubles;
+using static OvirtSpm.Block.Tests.Spm.Devices.ThreeLuns;
+
+namespace OvirtSpm.Block.Tests.Spm.Devices;
+
+/// <summary>A host has lost all paths to a further LUN, whose I/O multipath queues.</summary>
+public sealed class LostPathTests
+{
+    [Fact]
+    public async Task A_LUN_without_a_path_is_neither_resized_nor_drained()
+    {
+        var pool = await LeadAsync(growth: Gib);
+        pool.Term.Domain.Devices.HasNoPath = path => path != "a";
+
+        await pool.RefusedAsync(new ResizeDevicesRequest(), "has no usable path");
+        await pool.RefusedAsync(new DrainDeviceRequest("b"), "has no usable path");
+    }
+
+    [Fact]
+    public async Task No_volume_is_moved_to_a_LUN_to_which_a_host_with_active_volumes_has_no_path()
+    {
+        var pool = await LeadAsync();
+        var host = await pool.JoinAsync();
+        await host.Activator.ActivateAsync("disk", readOnly: true);
+        host.Domain.Devices.HasNoPath = path => path != "a";
+
+        await pool.RefusedAsync(new DrainDeviceRequest("b"), "'host2' (host id 2) cannot read");
+    }
+
+    [Fact]
+    public async Task No_guest_migrates_to_a_host_that_has_no_path_to_its_LUN()
+    {
+        var host = await (await LeadAsync()).JoinAsync();
+        host.Domain.Devices.HasNoPath = path => path != "a";
+        var chains = new ChainActivator(host.Domain, host.Activator, TimeProvider.System);
+
+        await Refusals.RefusedAsync("has no usable path", () => chains.ActivateAsync("disk", readOnly: true, incoming: true));
+    }
+
+    [Fact]
+    public async Task The_search_for_a_LUN_that_hangs_does_not_delay_that_for_the_next_one()
+    {
+        var pool = await LeadAsync();
+        var finder = new HangingFinder(pool.Group.PhysicalVolumes[2].Uuid);
+        using var luns = new LunSet(pool.Luns[0].OpenAgain(), finder, new ManualClock());
+
+        await luns.DiscoverAsync(pool.Group).AsTask().WaitAsync(Hang.Limit);
+
+        Assert.Equal("unplugged", luns.Problem(pool.Group.PhysicalVolumes[2].Uuid));
+    }
+
+    /// <summary>No search ends before that for the last LUN has begun.</summary>
+    sealed class HangingFinder(LvmUuid last) : IDeviceFinder
+    {
+        readonly TaskCompletionSource askedForLast = new();
+
+        public async Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint)
+        {
+            if (pv == last)
+            {
+                askedForLast.SetResult();
+            }
+            await askedForLast.Task;
+            return (null, "unplugged");
+        }
+
+        public ILun Open(string path) => throw new NotSupportedException();
+    }
+}
