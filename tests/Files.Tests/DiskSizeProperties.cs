@@ -1,4 +1,3 @@
-using OvirtSpm.Block.Tests.Spm;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.Formats.Volume;

@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Spm;
 

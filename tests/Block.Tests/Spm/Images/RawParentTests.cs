@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Spm.Images;
 

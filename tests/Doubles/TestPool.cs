@@ -2,9 +2,8 @@ using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
 using OvirtSpm.Storage.Block.Spm;
-using OvirtSpm.Tests.Doubles;
 
-namespace OvirtSpm.Block.Tests.Spm;
+namespace OvirtSpm.Tests.Doubles;
 
 /// <summary>The SPM of an empty domain in memory, for tests of whole requests.</summary>
 static class TestPool
