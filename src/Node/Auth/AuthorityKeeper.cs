@@ -80,6 +80,15 @@ sealed class AuthorityKeeper(
         }
     }
 
+    /// <summary>Creates the CA of a new pool now, for a request that arrives before the next poll.</summary>
+    public async Task CreateIfMissingAsync()
+    {
+        if (own is null && leading() is not null && (await store.ReadAuthorityAsync()).Newest is null)
+        {
+            await RefreshAsync(CancellationToken.None);
+        }
+    }
+
     public async Task<AuthorityReply> RenewAsync()
     {
         AuthorityReply made;

@@ -185,6 +185,7 @@ sealed class NodeService : INodeService
 
     async Task<GrantReply> AddGrantAsync(AddGrantRequest asked)
     {
+        await (node.RemoteAuth?.CreateIfMissingAsync() ?? Task.CompletedTask);
         var grant = await Leading().AskAsync(asked);
         transfers.Disown(grant.Name);
         return grant;
