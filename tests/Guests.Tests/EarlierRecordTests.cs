@@ -71,11 +71,22 @@ public sealed class EarlierRecordTests
         var all = (await LunReader.ViewAsync(await PoolDomain.OpenAsync(site.World.Lun))).Volumes;
         var top = DiskMap.Of(all).Tops.Single(one => one.Alias == "shop");
         var earlier = $"1048576 {top.Parent} 1";
-        bool Resumes(Guid savedTop, string content) => new ResumedDisk(top, [savedTop, top.Parent]).IsUnchanged(
-            new Dictionary<Guid, string> { [top.Slot!.Image] = earlier, [savedTop] = $"1048576 {savedTop} 2" }, content, DiskMap.Of(all));
+        bool Resumes(Guid savedTop, string content, bool hasOwnEntry = true, bool hasDiskIds = false)
+        {
+            var recorded = new Dictionary<Guid, string> { [top.Slot!.Image] = earlier };
+            if (hasOwnEntry)
+            {
+                recorded[savedTop] = $"1048576 {savedTop} 2";
+            }
+            return new ResumedDisk(top, [savedTop, top.Parent]).IsUnchanged(recorded, hasDiskIds, content, DiskMap.Of(all));
+        }
 
         Assert.True(Resumes(top.Uuid, $"1048576 {top.Uuid} 2"));
         Assert.False(Resumes(top.Uuid, $"1048576 {top.Uuid} 3"));
+        Assert.False(Resumes(Guid.NewGuid(), earlier));
+        Assert.False(Resumes(Guid.NewGuid(), earlier, hasOwnEntry: false));
+        Assert.True(Resumes(top.Uuid, earlier, hasOwnEntry: false, hasDiskIds: true));
+        all = [.. all.Where(one => one.Alias != "trial")];
         Assert.False(Resumes(Guid.NewGuid(), earlier));
     }
 

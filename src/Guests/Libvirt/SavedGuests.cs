@@ -51,13 +51,14 @@ sealed class SavedGuests(LiveHost host, string folder)
         try
         {
             var all = await host.Volumes.ReadAsync();
+            var map = DiskMap.Of(all);
             // Only a start that has failed needs the entries of the run before it.
             disks = run.IsMarked ? [] : disks;
             foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
             {
-                disks = DiskMap.Of(all).FindAddress(disk) is { } top ? disks.SetItem(disk, await ContentOfAsync(top, all)) : disks;
+                disks = map.FindAddress(disk) is { } top ? disks.SetItem(map.AddressOf(top), await ContentOfAsync(top, all)) : disks;
             }
-            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasEnded = true } : now);
+            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasEnded = true, HasDiskIds = true } : now);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
         {
@@ -120,7 +121,7 @@ sealed class SavedGuests(LiveHost host, string folder)
     {
         foreach (var disk in disks)
         {
-            if (!disk.IsUnchanged(run.Disks, await ContentOfAsync(disk.Top, all), DiskMap.Of(all)))
+            if (!disk.IsUnchanged(run.Disks, run.HasDiskIds, await ContentOfAsync(disk.Top, all), DiskMap.Of(all)))
             {
                 return disk.Top;
             }
@@ -191,5 +192,8 @@ sealed class SavedGuests(LiveHost host, string folder)
         public bool IsMarked { get; init; }
 
         public bool HasEnded { get; init; }
+
+        /// <summary>Each disk of the run was recorded under its id. Version 1.1.0 did that only for a disk without a branch.</summary>
+        public bool HasDiskIds { get; init; }
     }
 }
