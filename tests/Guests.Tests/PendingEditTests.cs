@@ -99,6 +99,19 @@ public sealed class PendingEditTests : IDisposable
     }
 
     [Theory]
+    [InlineData("scsi", 1)]
+    [InlineData("ide", 2)]
+    public void An_added_disk_keeps_its_drive_address_if_that_is_free_on_its_bus(string bus, int expected)
+    {
+        static string Drive(string target, string bus) => $"<disk><target dev='{target}' bus='{bus}'/><address type='drive'/></disk>";
+        var domain = DomainXml.Parse(PortableXml.QueryFor(Drive("sda", "scsi")));
+
+        PortableXml.SetDisk(domain, "sdb", new(XElement.Parse(Drive("sdb", bus))));
+
+        Assert.Equal(expected, domain.Root.Descendants("address").Count());
+    }
+
+    [Theory]
     [InlineData("<os><boot dev='hd'/></os>", "", 1)]
     [InlineData("<os/>", "<boot order='1'/>", 1)]
     [InlineData("<os/>", "<boot order='2'/>", 2)]

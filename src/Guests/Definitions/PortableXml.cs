@@ -77,7 +77,7 @@ static class PortableXml
         var element = disk is null ? null : new XElement(disk.Element);
         // The definition may have given that address to another device.
         element?.Elements("address").Where(address => domain.Root.Descendants("address")
-            .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address))).Remove();
+            .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address) && BusOf(other) == BusOf(address))).Remove();
         // libvirt also refuses a boot order that another device has, or that stands beside one in <os>.
         element?.Elements("boot").Where(boot => domain.Root.Descendants("boot")
             .Any(other => other.Parent != old?.Element && (other.Parent!.Name == "os" || XNode.DeepEquals(other, boot)))).Remove();
@@ -89,6 +89,10 @@ static class PortableXml
         {
             domain.Root.Element("devices")!.Add(element);
         }
+
+        // Each bus numbers its drives by itself. A host device with a drive address is on the SCSI bus.
+        static string? BusOf(XElement address) =>
+            address.Attribute("type")?.Value == "drive" ? address.Parent!.Element("target")?.Attribute("bus")?.Value ?? "scsi" : null;
     }
 
     /// <summary>Ignores what libvirt changes for a new disk: it sorts the disks, and adds a controller if none has room.</summary>
