@@ -24,6 +24,26 @@ public sealed class TunedDiskTests
         await pool.VerifyAsync();
     }
 
+    [Fact]
+    public async Task A_backup_job_waits_for_its_node_so_that_it_cannot_end_during_a_pause()
+    {
+        await using var pool = await LivePool.StartAsync("file", 1, "db");
+        await StartAsync(pool, "scsi iothread");
+        var (command, status) = await HasOldQemuAsync(pool) ? ("job-finalize", "pending") : ("block-export-add", "running");
+        var killing = pool.Guest.Relay.At(command, isRun: false, pool.Host.KillAsync);
+
+        await pool.BeginAsync(new GuestWork.Backup("c1"));
+        await killing;
+
+        Assert.Equal(status, (await pool.Guest.AskAsync("query-jobs"))[0].GetProperty("status").GetString());
+        await pool.Guest.AskAsync("stop");
+        await pool.Guest.AskAsync("cont");
+        await pool.RestartAsync(0);
+        await pool.SettledAsync();
+        await pool.Guest.WritesOnAsync();
+        await pool.VerifyAsync();
+    }
+
     [Theory(Explicit = true)]
     [InlineData("block", "scsi iothread multiqueue iotune")]
     [InlineData("file", "scsi iothread copy-on-read")]

@@ -9,25 +9,32 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// </remarks>
 static class BackupStaging
 {
+    /// <remarks>The job never ends by itself. If it did while QEMU pauses the guest, the next query of the nodes would crash it.</remarks>
     /// <param name="changes">The checkpoint whose changes are copied; null for all data.</param>
     public static QmpAction Job(LiveDisk disk, string scratch, Checkpoint? changes) => new("blockdev-backup", new
     {
         JobId = scratch, Device = disk.Image.Node, Target = scratch, Sync = changes is null ? "full" : "bitmap",
-        Bitmap = changes?.Bitmap, BitmapMode = changes is null ? null : "never", OnTargetError = "enospc", AutoDismiss = false,
+        Bitmap = changes?.Bitmap, BitmapMode = changes is null ? null : "never",
+        OnSourceError = "stop", OnTargetError = "stop", AutoFinalize = false, AutoDismiss = false,
     });
 
-    /// <summary>Resumes the jobs that have outrun the extends of their scratch volumes.</summary>
+    /// <summary>Resumes the jobs that have outrun the extends of their scratch volumes, and ends those that are complete.</summary>
     /// <returns>Whether all jobs have succeeded.</returns>
     public static async Task<bool> AdvanceAsync(LiveGuest guest, IReadOnlyList<BlockJob> jobs)
     {
-        if (jobs.FirstOrDefault(job => job.Error is not null) is { } failed)
+        if (jobs.FirstOrDefault(job => job.Error is not null || job.IoStatus == "failed") is { } failed)
         {
-            throw Refusal.Unavailable($"backup aborted: QEMU could not copy the disk to its scratch volume: {failed.Error}.");
+            var cause = failed.Error ?? "I/O error";
+            throw Refusal.Unavailable($"backup aborted: QEMU could not copy the disk to its scratch volume: {cause}.");
         }
         foreach (var job in jobs.Where(job => job is { Status: "paused", IoStatus: "nospace" }))
         {
             guest.Watch.PollNow();
             await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+        }
+        foreach (var job in jobs.Where(job => job.Status == "pending"))
+        {
+            await guest.Orders.RunAsync("job-finalize", new { job.Id });
         }
         return jobs.All(job => job.Status == "concluded");
     }
