@@ -99,6 +99,16 @@ public sealed class PendingEditTests : IDisposable
     }
 
     [Theory]
+    [InlineData("<controller type='scsi'/><controller type='pci'/>", true)]
+    [InlineData("<controller type='scsi' model='virtio-scsi'/><controller type='pci'/>", false)]
+    public void Another_order_of_the_controllers_is_no_edit(string migrated, bool isSame)
+    {
+        var registered = DomainXml.Parse(PortableXml.QueryFor("<controller type='pci'/><controller type='scsi'/>"));
+
+        Assert.Equal(isSame, PortableXml.DifferOnlyInControllerOrder(DomainXml.Parse(PortableXml.QueryFor(migrated)), registered));
+    }
+
+    [Theory]
     [InlineData("scsi", 1)]
     [InlineData("ide", 2)]
     public void An_added_disk_keeps_its_drive_address_if_that_is_free_on_its_bus(string bus, int expected)

@@ -124,7 +124,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     {
         var portable = await sources.MakePortableAsync(local, guest.Definition);
         var print = PortableXml.Fingerprint(portable);
-        if (print == PortableXml.Fingerprint(guest.Definition) || print == folder.Read($".{guest.Uuid}.defined")
+        if (PortableXml.DifferOnlyInControllerOrder(portable, guest.Definition) || print == folder.Read($".{guest.Uuid}.defined")
             || print == PortableXml.RevisionOf(local)?.Split('-')[^1])
         {
             return null;

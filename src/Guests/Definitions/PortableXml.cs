@@ -98,15 +98,25 @@ static class PortableXml
     /// <summary>Ignores what libvirt changes for a new disk: it sorts the disks, and adds a controller if none has room.</summary>
     public static bool DifferOnlyInLayout(DomainXml portable, DomainXml other)
     {
-        static IEnumerable<XElement> ControllersOf(DomainXml domain) => domain.Root.Elements("devices").Elements("controller");
-        static (string?, string?) KeyOf(XElement controller) => (controller.Attribute("type")?.Value, controller.Attribute("index")?.Value);
-
         var known = ControllersOf(portable).Select(KeyOf).ToHashSet();
         string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
         {
             var disks = copy.Disks.OrderBy(disk => disk.Target, StringComparer.Ordinal).Select(disk => disk.Element).ToList();
             ControllersOf(copy).Where(controller => !known.Contains(KeyOf(controller))).Concat(disks).Remove();
             copy.Root.Element("devices")!.Add(disks);
+        }));
+
+        return PrintOf(portable) == PrintOf(other);
+    }
+
+    /// <summary>A migration with <c>--persistent</c> moves the implicit controllers to the end.</summary>
+    public static bool DifferOnlyInControllerOrder(DomainXml portable, DomainXml other)
+    {
+        static string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
+        {
+            var controllers = ControllersOf(copy).OrderBy(one => $"{KeyOf(one)}", StringComparer.Ordinal).ToList();
+            controllers.Remove();
+            copy.Root.Element("devices")?.Add(controllers);
         }));
 
         return PrintOf(portable) == PrintOf(other);
@@ -149,4 +159,8 @@ static class PortableXml
         var revision = before?.Revision == $"{count}-{print}" ? before.Revision : $"{count + 1}-{print}";
         return before is null ? new(xml, revision) : before with { Xml = xml, Revision = revision };
     }
+
+    static IEnumerable<XElement> ControllersOf(DomainXml domain) => domain.Root.Elements("devices").Elements("controller");
+
+    static (string?, string?) KeyOf(XElement controller) => (controller.Attribute("type")?.Value, controller.Attribute("index")?.Value);
 }
