@@ -4,13 +4,15 @@ namespace OvirtSpm.Guests.Attachments;
 static class FormerDiskIds
 {
     /// <summary>Gives those attachments the ids of their disks. One that is migrating keeps the id that the other host knows.</summary>
-    public static async Task ReplaceAsync(AttachmentService disks)
+    /// <returns>False if this must be repeated after a migration.</returns>
+    public static async Task<bool> ReplaceAsync(AttachmentService disks)
     {
-        var writers = disks.List.All.FindAll(IsSettledWriter);
+        var writers = disks.List.All.FindAll(one => one.State == AttachmentState.Writer || one.Peer is not null);
         if (writers.IsEmpty)
         {
-            return;
+            return true;
         }
+        var isComplete = true;
         var map = DiskMap.Of(await disks.Host.Volumes.ReadAsync());
         foreach (var former in writers.Where(one => map.FindDisk(one.Disk) is null))
         {
@@ -18,8 +20,10 @@ static class FormerDiskIds
             {
                 using var held = await disks.List.LockAsync(former.Disk, id);
                 disks.List.Update([former], now => IsSettledWriter(now) ? now with { Disk = id } : now);
+                isComplete &= disks.List.Current(former)?.Disk != former.Disk;
             }
         }
+        return isComplete;
     }
 
     static bool IsSettledWriter(Attachment one) => one is { State: AttachmentState.Writer, Peer: null };

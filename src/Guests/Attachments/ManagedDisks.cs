@@ -16,6 +16,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly ExpiringAttachments expiring = new(disks);
     readonly AttachedSizes sizes = new(disks);
     readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
+    volatile bool hasCurrentIds;
 
     public IEnumerable<WarningReply> Warnings =>
     [
@@ -118,7 +119,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 hasRepairedLinks = true;
                 Start("links", "the paths of disks cannot be updated", disks.RepairLinksAsync);
-                Start("ids", "the ids of attached disks cannot be checked", () => FormerDiskIds.ReplaceAsync(disks));
+            }
+            if (!hasCurrentIds)
+            {
+                Start("ids", "the ids of attached disks cannot be checked", ReplaceFormerIdsAsync);
             }
             foreach (var one in disks.List.All)
             {
@@ -185,6 +189,15 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 await Pause.ForAsync(Retry, host.Clock, host.Ending);
             }
             turn.SetResult();
+        }
+    }
+
+    async Task ReplaceFormerIdsAsync()
+    {
+        hasCurrentIds = await FormerDiskIds.ReplaceAsync(disks);
+        if (!hasCurrentIds)
+        {
+            await Pause.ForAsync(Retry, host.Clock, host.Ending);
         }
     }
 
