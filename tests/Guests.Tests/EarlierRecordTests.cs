@@ -56,38 +56,41 @@ public sealed class EarlierRecordTests
 
         var after = site.World.Await(host.CallAsync(async _ =>
         {
-            await FormerDiskIds.ReplaceAsync(disks);
+            Assert.True(await FormerDiskIds.ReplaceAsync(disks));
             return disks.List.All;
         }));
 
         Assert.Equal(top.Image, $"{Assert.Single(after).Disk}");
     }
 
-    [Fact]
-    public async Task G7_the_entry_of_a_run_before_the_branch_neither_blocks_a_saved_guest_nor_lets_it_resume_after_a_revert()
+    /// <remarks>The guest was saved at the time 50. The entry under the disk's id always has version 1 of the lower layer.</remarks>
+    [Theory]
+    [InlineData(20, 20, "top 2", "top 2", true)] // The disk is untouched.
+    [InlineData(20, 20, "top 2", "top 3", false)] // It was written after the save.
+    [InlineData(20, 20, null, "lower 1", true)] // The guest wrote nothing.
+    [InlineData(50, 50, null, "lower 1", true)] // A snapshot followed the save.
+    [InlineData(60, 60, "lower 2", "lower 2", true)] // The same, on a disk with a branch.
+    [InlineData(60, 70, "lower 2", "lower 2", true)] // The disk was then reverted to that snapshot.
+    [InlineData(20, 70, null, "lower 1", false)] // It was reverted to the content of an earlier run.
+    [InlineData(20, 70, "lower 1", "lower 1", false)] // The same, if that run had a branch too.
+    public async Task G7_a_guest_that_an_earlier_release_saved_resumes_only_on_the_content_of_its_last_run(
+        long snapshotTime, long topCreated, string? volumeEntry, string content, bool resumes)
     {
         using var site = new GuestSite();
         await RegisterOnBranchAsync(site);
         var all = (await LunReader.ViewAsync(await PoolDomain.OpenAsync(site.World.Lun))).Volumes;
-        var top = DiskMap.Of(all).Tops.Single(one => one.Alias == "shop");
-        var earlier = $"1048576 {top.Parent} 1";
-        bool Resumes(Guid savedTop, string content, bool hasOwnEntry = true, bool hasDiskIds = false)
+        var (top, lower) = (all.Single(one => one.Alias == "shop"), all.Single(one => one.Alias == "base"));
+        top = top with { Slot = top.Slot! with { CreatedUnixSeconds = topCreated } };
+        lower = lower with { Slot = lower.Slot!.AsSnapshot(snapshotTime) with { CreatedUnixSeconds = 10 } };
+        Guid LayerOf(string entry) => entry[0] == 't' ? top.Uuid : lower.Uuid;
+        string VersionOf(string entry) => $"1048576 {LayerOf(entry)} {entry[^1]}";
+        var recorded = new Dictionary<Guid, string> { [top.Slot.Image] = VersionOf("lower 1") };
+        if (volumeEntry is not null)
         {
-            var recorded = new Dictionary<Guid, string> { [top.Slot!.Image] = earlier };
-            if (hasOwnEntry)
-            {
-                recorded[savedTop] = $"1048576 {savedTop} 2";
-            }
-            return new ResumedDisk(top, [savedTop, top.Parent]).IsUnchanged(recorded, hasDiskIds, content, DiskMap.Of(all));
+            recorded[LayerOf(volumeEntry)] = VersionOf(volumeEntry);
         }
 
-        Assert.True(Resumes(top.Uuid, $"1048576 {top.Uuid} 2"));
-        Assert.False(Resumes(top.Uuid, $"1048576 {top.Uuid} 3"));
-        Assert.False(Resumes(Guid.NewGuid(), earlier));
-        Assert.False(Resumes(Guid.NewGuid(), earlier, hasOwnEntry: false));
-        Assert.True(Resumes(top.Uuid, earlier, hasOwnEntry: false, hasDiskIds: true));
-        all = [.. all.Where(one => one.Alias != "trial")];
-        Assert.False(Resumes(Guid.NewGuid(), earlier));
+        Assert.Equal(resumes, new ResumedDisk(top.Slot.Image, [top, lower], VersionOf(content)).MatchesEarlierRecord(recorded, 50));
     }
 
     /// <returns>The branch's id.</returns>

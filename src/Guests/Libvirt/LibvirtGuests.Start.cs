@@ -21,7 +21,7 @@ sealed partial class LibvirtGuests
         var writable = found.Where(disk => !disk.Xml.ReadOnly).Select(disk => (Disk: disk, Top: DomainDisks.TopOf(disk, all)
             ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
                 + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToList();
-        var resumed = writable.Where(one => one.Top.Slot!.Role != VolumeRole.Shared).Select(one => new ResumedDisk(one.Top, one.Disk.Ids));
+        var resumed = writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared);
         await saved.RequireUnchangedAsync(domain, resumed, all);
         return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
     }

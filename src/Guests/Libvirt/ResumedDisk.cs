@@ -1,32 +1,26 @@
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>A disk on which a guest's memory is to be restored.</summary>
-/// <param name="SavedIds">The UUIDs in its element of the saved domain.</param>
-sealed record ResumedDisk(VolumeInfo Top, IEnumerable<Guid> SavedIds)
+/// <param name="Chain">Its layers, the top first.</param>
+/// <param name="Content">The present content version, which names the uppermost volume with data.</param>
+sealed record ResumedDisk(Guid Id, IReadOnlyList<VolumeInfo> Chain, string Content)
 {
+    public VolumeInfo Top => Chain[0];
+
+    /// <summary>Compares the disk with a record of version 1.1.0.</summary>
     /// <remarks>
-    /// Version 1.1.0 recorded a disk that had a branch under its top volume or not at all, and kept an earlier run's entry under the
-    /// disk's id. A revert can bring back that earlier content, but not in the top volume itself.
+    /// That version recorded a disk that had a branch under its top volume or not at all, and kept the entries of earlier runs. A revert
+    /// can bring back such earlier content, but only by discarding the volume that was the top at the save.
     /// </remarks>
-    /// <param name="recorded">The content versions at the end of the guest's runs.</param>
-    /// <param name="hasDiskIds">False for a record of version 1.1.0.</param>
-    /// <param name="content">The present content version, which names the uppermost volume with data.</param>
-    public bool IsUnchanged(IReadOnlyDictionary<Guid, string> recorded, bool hasDiskIds, string content, DiskMap disks)
+    /// <param name="savedAt">When the record was written, in Unix time.</param>
+    public bool MatchesEarlierRecord(IReadOnlyDictionary<Guid, string> recorded, long savedAt)
     {
-        var matchesById = recorded.GetValueOrDefault(disks.AddressOf(Top)) == content;
-        if (hasDiskIds)
+        if (Content.Contains(Top.Name, StringComparison.Ordinal))
         {
-            return matchesById;
+            return recorded.Values.Contains(Content);
         }
-        if (content.Contains(Top.Name, StringComparison.Ordinal))
-        {
-            return recorded.Values.Contains(content);
-        }
-        if (disks.TopsIn(Top.Slot!.Image).Count > 1)
-        {
-            return recorded.GetValueOrDefault(Top.Uuid) == content;
-        }
-        // The branch may have been deleted since the save.
-        return matchesById && SavedIds.All(id => recorded.GetValueOrDefault(id, content) == content);
+        var savedTops = Chain.Where(layer => layer.Slot is { } slot && slot.CreatedUnixSeconds <= savedAt
+            && (layer.Uuid == Top.Uuid || slot.TakenAt() >= savedAt));
+        return savedTops.Any(top => (recorded.GetValueOrDefault(top.Uuid) ?? recorded.GetValueOrDefault(Id)) == Content);
     }
 }

@@ -66,22 +66,27 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
     }
 
-    /// <param name="disks">The saved domain's writable disks.</param>
+    /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
     /// <exception cref="Refusal">A disk may have changed since the save.</exception>
-    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
+    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
         var waiver = Path.Combine(folder, $"{saved.Uuid}.unchanged");
         if (File.Exists(waiver))
         {
             File.Delete(waiver);
+            return;
         }
-        else if (await FindChangeAsync(saved, disks, all) is { } change)
+        var disks = await ReadDisksAsync(tops, all);
+        if (FindChange(saved, disks) is { } change)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
                 + $"file systems. Boot it instead with 'virsh start {Shell.Word(saved.Name)} --force-boot'. If you are certain that "
                 + $"its disks have not changed, run 'touch {waiver}' and try again.");
         }
+        // If the restore fails, the next run inherits these entries, so they must not be those of 1.1.0.
+        var verified = disks.DistinctBy(disk => disk.Id).ToImmutableDictionary(disk => disk.Id, disk => disk.Content);
+        Update(saved.Uuid, run => run is { HasDiskIds: false } ? run with { Disks = verified, HasDiskIds = true } : run);
     }
 
     /// <summary>H13: whether these top volumes are as the guest's last run on this host has left them.</summary>
@@ -98,10 +103,10 @@ sealed class SavedGuests(LiveHost host, string folder)
             return false;
         }
         var all = await host.Volumes.ReadAsync();
-        return await FindChangedAsync(run, tops.Select(top => new ResumedDisk(VolumeLookup.Find(top, all), [])), all) is null;
+        return FindChanged(domain, run, await ReadDisksAsync(tops.Select(top => VolumeLookup.Find(top, all)), all)) is null;
     }
 
-    async Task<string?> FindChangeAsync(DomainXml saved, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
+    string? FindChange(DomainXml saved, List<ResumedDisk> disks)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
         if (run is not { HasEnded: true })
@@ -113,20 +118,29 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return await FindChangedAsync(run, disks, all) is { } top
+        return FindChanged(saved.Uuid, run, disks)?.Top is { } top
             ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
     }
 
-    async Task<VolumeInfo?> FindChangedAsync(Run run, IEnumerable<ResumedDisk> disks, IReadOnlyList<VolumeInfo> all)
+    ResumedDisk? FindChanged(Guid domain, Run run, List<ResumedDisk> disks)
     {
-        foreach (var disk in disks)
+        if (run.HasDiskIds)
         {
-            if (!disk.IsUnchanged(run.Disks, run.HasDiskIds, await ContentOfAsync(disk.Top, all), DiskMap.Of(all)))
-            {
-                return disk.Top;
-            }
+            return disks.Find(disk => run.Disks.GetValueOrDefault(disk.Id) != disk.Content);
         }
-        return null;
+        var savedAt = new DateTimeOffset(File.GetLastWriteTimeUtc(PathOf(domain))).ToUnixTimeSeconds();
+        return disks.Find(disk => !disk.MatchesEarlierRecord(run.Disks, savedAt));
+    }
+
+    async Task<List<ResumedDisk>> ReadDisksAsync(IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var map = DiskMap.Of(all);
+        List<ResumedDisk> disks = [];
+        foreach (var top in tops)
+        {
+            disks.Add(new(map.AddressOf(top), [.. SnapshotList.ChainOf(top, all)], await ContentOfAsync(top, all)));
+        }
+        return disks;
     }
 
     /// <summary>Identifies the uppermost layer with data, so that the empty layer of a new snapshot makes no difference.</summary>
