@@ -3,6 +3,9 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <summary>R30, R48: decides from the storage which host a machine is. Both a starting node and <c>spm join</c> ask here.</summary>
 sealed class HostRecognition(HostClaim claim)
 {
+    /// <summary>The reason of a refusal that only <c>--host-id</c> resolves.</summary>
+    public const string NeedsHostId = "needsHostId";
+
     readonly HostIdentity self = claim.Self;
 
     enum Relation
@@ -43,7 +46,7 @@ sealed class HostRecognition(HostClaim claim)
         {
             if (ObjectionTo(trace) is { } objection)
             {
-                throw Refusal.Conflict(objection);
+                throw Refusal.Conflict(objection).Because(RelationOf(trace) == Relation.Sibling ? NeedsHostId : null);
             }
         }
         return VerdictFor(candidates.Find(IsSucceeded)?.Id ?? self.HostId, traces);

@@ -138,8 +138,7 @@ sealed record SetupPlan(
         {
             warnings = new HostRecognition(claim with { Self = self with { Url = url ?? "" } }).Decide(traces).Warnings;
         }
-        catch (Refusal objection) when (traces.Any(one => one is { HasOwnMachineId: true, HasEntries: true }
-            && one.Record?.BootId == self.BootId))
+        catch (Refusal objection) when (objection.Reason == HostRecognition.NeedsHostId)
         {
             // A node of this machine has another state directory. That needs an option which only 'spm node' has.
             warnings = [objection.Message];

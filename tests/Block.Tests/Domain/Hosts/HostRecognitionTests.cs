@@ -82,6 +82,13 @@ public sealed class HostRecognitionTests
     public void R30_a_node_neither_takes_over_nor_abandons_a_host_id(string claim, string stored, string advice) =>
         Assert.Contains(advice, Assert.Throws<Refusal>(() => Decide(claim, stored)).Message, StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("name address", HostRecognition.NeedsHostId)]
+    [InlineData("machine", null)]
+    [InlineData("machine boot", null)]
+    public void Join_leaves_only_the_choice_of_a_host_id_to_the_node(string claim, string? reason) =>
+        Assert.Equal(reason, Assert.Throws<Refusal>(() => Decide(claim, "entries")).Reason);
+
     [Fact]
     public void A_node_that_an_earlier_release_moved_to_another_host_id_keeps_it_and_warns_of_the_old_one()
     {
