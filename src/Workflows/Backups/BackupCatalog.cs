@@ -91,9 +91,10 @@ sealed partial class BackupCatalog
             entry.IsFolder && FileSystemName.MatchesSimpleExpression($"{Prefix}*{Suffix}", Path.GetFileName(entry.Path)));
         foreach (var inFolder in parts.Select(part => part.Path).GroupBy(part => Path.GetDirectoryName(part)!).ToList())
         {
+            var published = inFolder.Where(part => !File.Exists(Path.Combine(part, ExportTarget.TemporaryName))).ToList();
             ScratchDirectory.RemoveLeftovers(inFolder.Key, Prefix, Suffix);
             // A run removes its directory after it has written the manifest, so these files never were backups.
-            var files = inFolder.Where(part => !Directory.Exists(part)).Select(ExportTarget.TargetOf);
+            var files = published.Where(part => !Directory.Exists(part)).Select(ExportTarget.TargetOf);
             foreach (var orphan in files.Where(file => File.Exists(file) && !File.Exists(BackupManifest.PathOf(file))))
             {
                 File.Delete(orphan);

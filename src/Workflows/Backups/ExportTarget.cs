@@ -6,6 +6,8 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary>The output file of an export, which gets its final name only when it is complete.</summary>
 sealed class ExportTarget : IDisposable
 {
+    public const string TemporaryName = "disk";
+
     const string Suffix = ".part";
 
     readonly string target;
@@ -20,7 +22,7 @@ sealed class ExportTarget : IDisposable
     /// </summary>
     /// <remarks>A VMDK's descriptor contains the name of its own file.</remarks>
     public string Path => directory.At(
-        target.EndsWith(".vmdk", StringComparison.OrdinalIgnoreCase) ? System.IO.Path.GetFileName(target) : "disk");
+        target.EndsWith(".vmdk", StringComparison.OrdinalIgnoreCase) ? System.IO.Path.GetFileName(target) : TemporaryName);
 
     /// <exception cref="Refusal">The target cannot be written. This is checked before any data is read.</exception>
     public static ExportTarget At(string path, bool replace)

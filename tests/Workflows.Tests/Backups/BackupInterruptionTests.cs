@@ -43,6 +43,21 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
         Assert.Equal(stays, File.Exists(backup.File));
     }
 
+    [Fact]
+    public void A_file_that_a_killed_export_had_not_replaced_yet_stays()
+    {
+        var folder = world.Catalog.All[0].Folder;
+        var part = Directory.CreateDirectory($"{folder}/.db-20260101.qcow2.0123abcd.part", BackupFolder.Private).FullName;
+        File.WriteAllText($"{part}/lock", "");
+        File.WriteAllText($"{part}/{ExportTarget.TemporaryName}", "partial");
+        File.WriteAllText($"{folder}/db-20260101.qcow2", "earlier export");
+
+        world.Catalog.RemoveLeftovers();
+
+        Assert.False(Directory.Exists(part));
+        Assert.Equal("earlier export", File.ReadAllText($"{folder}/db-20260101.qcow2"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
