@@ -105,20 +105,22 @@ public sealed class PendingEditTests : IDisposable
     {
         var registered = DomainXml.Parse(PortableXml.QueryFor("<controller type='pci'/><controller type='scsi'/>"));
 
-        Assert.Equal(isSame, PortableXml.DifferOnlyInControllerOrder(DomainXml.Parse(PortableXml.QueryFor(migrated)), registered));
+        var print = DeviceLayout.SortedFingerprint(DomainXml.Parse(PortableXml.QueryFor(migrated)));
+
+        Assert.Equal(isSame, print == DeviceLayout.SortedFingerprint(registered));
     }
 
     [Theory]
-    [InlineData("scsi", 1)]
-    [InlineData("ide", 2)]
-    public void An_added_disk_keeps_its_drive_address_if_that_is_free_on_its_bus(string bus, int expected)
+    [InlineData("scsi", "1")]
+    [InlineData("ide", "0")]
+    public void An_added_disk_gets_another_unit_only_if_its_own_is_taken_on_its_bus(string bus, string unit)
     {
-        static string Drive(string target, string bus) => $"<disk><target dev='{target}' bus='{bus}'/><address type='drive'/></disk>";
-        var domain = DomainXml.Parse(PortableXml.QueryFor(Drive("sda", "scsi")));
+        static string Drive(string name, string bus) => $"<disk><target dev='{name}' bus='{bus}'/><address type='drive' unit='0'/></disk>";
+        var domain = DomainXml.Parse(PortableXml.QueryFor(Drive("sdb", "scsi")));
 
-        PortableXml.SetDisk(domain, "sdb", new(XElement.Parse(Drive("sdb", bus))));
+        PortableXml.SetDisk(domain, "sda", new(XElement.Parse(Drive("sda", bus))));
 
-        Assert.Equal(expected, domain.Root.Descendants("address").Count());
+        Assert.Equal(["0", unit], domain.Root.Descendants("address").Attributes("unit").Select(one => one.Value));
     }
 
     [Theory]

@@ -71,7 +71,7 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
             same.Where(one => !(one.ReadOnly && disk.ReadOnly) && one.Element.Parent is not null).Select(one => one.Element).Remove();
             PortableXml.SetDisk(definition, disk.Target, new DomainDisk(Detached(disk.Element)));
             var index = disk.Element.Element("address")?.Attribute("controller")?.Value;
-            if (ScsiController(definition, index) is null && ScsiController(running, index) is { } controller)
+            if (DeviceLayout.ScsiController(definition, index) is null && DeviceLayout.ScsiController(running, index) is { } controller)
             {
                 // libvirt would add its default model, for which the guest may have no driver.
                 definition.Root.Element("devices")!.Add(new XElement("controller", controller.Attributes()));
@@ -87,7 +87,4 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         copy.Elements("driver").Attributes("iothread").Remove();
         return copy;
     }
-
-    static XElement? ScsiController(DomainXml domain, string? index) => domain.Root.Elements("devices").Elements("controller")
-        .FirstOrDefault(one => (one.Attribute("type")?.Value, one.Attribute("index")?.Value) == ("scsi", index));
 }

@@ -83,7 +83,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     async Task AcceptAsync(RegisteredGuest guest)
     {
         var defined = await sources.MakePortableAsync(await ReadAsync($"{guest.Uuid}"));
-        folder.Write($".{guest.Uuid}.defined", PortableXml.Fingerprint(defined));
+        folder.Write($".{guest.Uuid}.defined", DeviceLayout.SortedFingerprint(defined));
         checks.TryRemove(guest.Uuid, out _);
     }
 
@@ -123,14 +123,16 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     async Task<DomainXml?> EditsOfAsync(RegisteredGuest guest, DomainXml local)
     {
         var portable = await sources.MakePortableAsync(local, guest.Definition);
-        var print = PortableXml.Fingerprint(portable);
-        if (PortableXml.DifferOnlyInControllerOrder(portable, guest.Definition) || print == folder.Read($".{guest.Uuid}.defined")
+        var (print, sorted) = (PortableXml.Fingerprint(portable), DeviceLayout.SortedFingerprint(portable));
+        // Version 1.1.0 stored the unsorted fingerprint.
+        var accepted = folder.Read($".{guest.Uuid}.defined");
+        if (sorted == DeviceLayout.SortedFingerprint(guest.Definition) || sorted == accepted || print == accepted
             || print == PortableXml.RevisionOf(local)?.Split('-')[^1])
         {
             return null;
         }
         // A disk that has moved to another kind of domain has other driver options than the stored element.
         var rendered = await sources.TryRenderAsync(guest.Definition);
-        return rendered is not null && print == PortableXml.Fingerprint(await sources.MakePortableAsync(rendered)) ? null : portable;
+        return rendered is not null && sorted == DeviceLayout.SortedFingerprint(await sources.MakePortableAsync(rendered)) ? null : portable;
     }
 }

@@ -75,10 +75,11 @@ static class PortableXml
     {
         var old = domain.Disks.FirstOrDefault(one => one.Target == target && one.Element.Parent is not null);
         var element = disk is null ? null : new XElement(disk.Element);
-        // The definition may have given that address to another device.
-        element?.Elements("address").Where(address => domain.Root.Descendants("address")
-            .Any(other => other.Parent != old?.Element && XNode.DeepEquals(other, address) && BusOf(other) == BusOf(address))).Remove();
-        // libvirt also refuses a boot order that another device has, or that stands beside one in <os>.
+        if (element?.Element("address") is { } address)
+        {
+            DeviceLayout.AvoidClash(address, [.. domain.Root.Descendants("address").Where(other => other.Parent != old?.Element)]);
+        }
+        // libvirt refuses a boot order that another device has, or that stands beside one in <os>.
         element?.Elements("boot").Where(boot => domain.Root.Descendants("boot")
             .Any(other => other.Parent != old?.Element && (other.Parent!.Name == "os" || XNode.DeepEquals(other, boot)))).Remove();
         if (old is not null)
@@ -89,37 +90,6 @@ static class PortableXml
         {
             domain.Root.Element("devices")!.Add(element);
         }
-
-        // Each bus numbers its drives by itself. A host device with a drive address is on the SCSI bus.
-        static string? BusOf(XElement address) =>
-            address.Attribute("type")?.Value == "drive" ? address.Parent!.Element("target")?.Attribute("bus")?.Value ?? "scsi" : null;
-    }
-
-    /// <summary>Ignores what libvirt changes for a new disk: it sorts the disks, and adds a controller if none has room.</summary>
-    public static bool DifferOnlyInLayout(DomainXml portable, DomainXml other)
-    {
-        var known = ControllersOf(portable).Select(KeyOf).ToHashSet();
-        string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
-        {
-            var disks = copy.Disks.OrderBy(disk => disk.Target, StringComparer.Ordinal).Select(disk => disk.Element).ToList();
-            ControllersOf(copy).Where(controller => !known.Contains(KeyOf(controller))).Concat(disks).Remove();
-            copy.Root.Element("devices")!.Add(disks);
-        }));
-
-        return PrintOf(portable) == PrintOf(other);
-    }
-
-    /// <summary>A migration with <c>--persistent</c> moves the implicit controllers to the end.</summary>
-    public static bool DifferOnlyInControllerOrder(DomainXml portable, DomainXml other)
-    {
-        static string PrintOf(DomainXml domain) => Fingerprint(Edit(domain, copy =>
-        {
-            var controllers = ControllersOf(copy).OrderBy(one => $"{KeyOf(one)}", StringComparer.Ordinal).ToList();
-            controllers.Remove();
-            copy.Root.Element("devices")?.Add(controllers);
-        }));
-
-        return PrintOf(portable) == PrintOf(other);
     }
 
     /// <summary>Removes what belongs to one run, and keeps libvirt from deleting the TPM of a transient domain.</summary>
@@ -159,8 +129,4 @@ static class PortableXml
         var revision = before?.Revision == $"{count}-{print}" ? before.Revision : $"{count + 1}-{print}";
         return before is null ? new(xml, revision) : before with { Xml = xml, Revision = revision };
     }
-
-    static IEnumerable<XElement> ControllersOf(DomainXml domain) => domain.Root.Elements("devices").Elements("controller");
-
-    static (string?, string?) KeyOf(XElement controller) => (controller.Attribute("type")?.Value, controller.Attribute("index")?.Value);
 }

@@ -231,7 +231,7 @@ sealed class Registration(
                 + "pool's. Change the pool's with 'spm guest register --file'.");
         }
         var changed = PortableXml.Edit(guest.Definition, copy => PortableXml.SetDisk(copy, target, disk));
-        var isOnlyEdit = revision == guest.Valid.Revision && disk is not null && PortableXml.DifferOnlyInLayout(changed, source);
+        var isOnlyEdit = revision == guest.Valid.Revision && disk is not null && DeviceLayout.DifferOnlyInLayout(changed, source);
         return isOnlyEdit ? source : changed;
     }
 }
