@@ -114,5 +114,6 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     }
 
     static Refusal NotSeen(string what, string device) => Refusal.Conflict(
-        $"{what} is stored on {device}, which this host cannot see. Connect the device, or specify its path with --device.");
+        $"{what} is stored on {device}, which this host cannot see. Restore its paths or connect it. "
+        + "If the node does not find it then, specify its path with --device.");
 }
