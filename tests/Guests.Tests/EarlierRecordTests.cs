@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
@@ -90,7 +91,36 @@ public sealed class EarlierRecordTests
             recorded[LayerOf(volumeEntry)] = VersionOf(volumeEntry);
         }
 
-        Assert.Equal(resumes, new ResumedDisk(top.Slot.Image, [top, lower], VersionOf(content)).MatchesEarlierRecord(recorded, 50));
+        var save = new EarlierSave(recorded, 50);
+
+        Assert.Equal(resumes, save.HasLeft(top.Slot.Image, [top, lower], VersionOf(content)));
+        Assert.False(save.HasLeft(top.Slot.Image, [lower], VersionOf("lower 1")));
+    }
+
+    [Fact]
+    public void G7_a_node_keeps_only_the_valid_entries_of_an_earlier_release()
+    {
+        using var site = new GuestSite();
+        var host = site.World.Source;
+        host.Libvirt.Define(site.Render(host, DomainXml.Parse(GuestSite.Xml("", GuestSite.Disks[0]))));
+        site.Step(host, DefinitionAction.Register);
+        site.Start(host);
+        site.Stop(host);
+        var file = $"{host.SavedFolder}/{GuestSite.Uuid}.json";
+        var current = File.ReadAllText(file);
+        var earlier = JsonNode.Parse(current)!.AsObject();
+        Assert.True(earlier.Remove("HasDiskIds"));
+        Assert.Single(earlier["Disks"]!.AsObject());
+        earlier["Disks"]![GuestSite.Disks[1]] = "the content of an earlier run";
+        File.WriteAllText(file, $"{earlier}");
+
+        var converted = site.World.Await(host.CallAsync(async _ =>
+        {
+            await new SavedGuests(host.Attachments!.Host, host.SavedFolder).ConvertEarlierRecordsAsync();
+            return File.ReadAllText(file);
+        }));
+
+        Assert.Equal(current, converted);
     }
 
     /// <returns>The branch's id.</returns>

@@ -168,7 +168,7 @@ sealed partial class LibvirtGuests(
         Dictionary<string, (Task Check, object? Seen)> checks = [];
         stop.Register(host.Links.Stop);
         var publishing = Task.CompletedTask;
-        var hasReplacedFormerPaths = false;
+        var (hasConvertedSaves, hasReplacedFormerPaths) = (false, false);
         for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
         {
             if (!disks.IsReady)
@@ -202,6 +202,11 @@ sealed partial class LibvirtGuests(
             else
             {
                 host.Links.Inspect();
+            }
+            if (!hasConvertedSaves)
+            {
+                await saved.ConvertEarlierRecordsAsync();
+                hasConvertedSaves = true;
             }
             if (!hasReplacedFormerPaths && Environment.IsPrivilegedProcess)
             {

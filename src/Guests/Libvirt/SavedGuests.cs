@@ -74,19 +74,14 @@ sealed class SavedGuests(LiveHost host, string folder)
         if (File.Exists(waiver))
         {
             File.Delete(waiver);
-            return;
         }
-        var disks = await ReadDisksAsync(tops, all);
-        if (FindChange(saved, disks) is { } change)
+        else if (await FindChangeAsync(saved, [.. tops], all) is { } change)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
                 + $"file systems. Boot it instead with 'virsh start {Shell.Word(saved.Name)} --force-boot'. If you are certain that "
                 + $"its disks have not changed, run 'touch {waiver}' and try again.");
         }
-        // If the restore fails, the next run inherits these entries, so they must not be those of 1.1.0.
-        var verified = disks.DistinctBy(disk => disk.Id).ToImmutableDictionary(disk => disk.Id, disk => disk.Content);
-        Update(saved.Uuid, run => run is { HasDiskIds: false } ? run with { Disks = verified, HasDiskIds = true } : run);
     }
 
     /// <summary>H13: whether these top volumes are as the guest's last run on this host has left them.</summary>
@@ -103,10 +98,52 @@ sealed class SavedGuests(LiveHost host, string folder)
             return false;
         }
         var all = await host.Volumes.ReadAsync();
-        return FindChanged(domain, run, await ReadDisksAsync(tops.Select(top => VolumeLookup.Find(top, all)), all)) is null;
+        return await FindChangedAsync(domain, run, [.. tops.Select(top => VolumeLookup.Find(top, all))], all) is null;
     }
 
-    string? FindChange(DomainXml saved, List<ResumedDisk> disks)
+    /// <summary>Rewrites the records of 1.1.0 before a merge or a deletion can hide which of their entries are outdated.</summary>
+    public async Task ConvertEarlierRecordsAsync()
+    {
+        IReadOnlyList<VolumeInfo>? all = null;
+        foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*.json") : [])
+        {
+            if (Guid.TryParse(Path.GetFileNameWithoutExtension(file), out var domain)
+                && Read(domain) is { HasEnded: true, HasDiskIds: false } run)
+            {
+                await ConvertAsync(domain, run, all ??= await host.Volumes.ReadAsync());
+            }
+        }
+    }
+
+    async Task ConvertAsync(Guid domain, Run run, IReadOnlyList<VolumeInfo> all)
+    {
+        var images = run.Disks.Keys.Select(key => all.FirstOrDefault(volume => volume.Uuid == key)?.Slot?.Image ?? key).Distinct();
+        try
+        {
+            var disks = await ValidEntriesAsync(domain, run, images.SelectMany(DiskMap.Of(all).TopsIn), all);
+            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasDiskIds = true } : now);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
+        {
+            host.Log.Warn($"{PathOf(domain)} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
+        }
+    }
+
+    /// <summary>Those entries of a 1.1.0 record that describe these disks as they are, by the disks' ids.</summary>
+    async Task<ImmutableDictionary<Guid, string>> ValidEntriesAsync(
+        Guid domain, Run run, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var save = new EarlierSave(run.Disks, new DateTimeOffset(File.GetLastWriteTimeUtc(PathOf(domain))).ToUnixTimeSeconds());
+        var (map, valid) = (DiskMap.Of(all), ImmutableDictionary<Guid, string>.Empty);
+        foreach (var top in tops)
+        {
+            var (id, content) = (map.AddressOf(top), await ContentOfAsync(top, all));
+            valid = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? valid.SetItem(id, content) : valid;
+        }
+        return valid;
+    }
+
+    async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
         if (run is not { HasEnded: true })
@@ -118,29 +155,22 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return FindChanged(saved.Uuid, run, disks)?.Top is { } top
+        return await FindChangedAsync(saved.Uuid, run, tops, all) is { } top
             ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
     }
 
-    ResumedDisk? FindChanged(Guid domain, Run run, List<ResumedDisk> disks)
+    async Task<VolumeInfo?> FindChangedAsync(Guid domain, Run run, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
-        if (run.HasDiskIds)
-        {
-            return disks.Find(disk => run.Disks.GetValueOrDefault(disk.Id) != disk.Content);
-        }
-        var savedAt = new DateTimeOffset(File.GetLastWriteTimeUtc(PathOf(domain))).ToUnixTimeSeconds();
-        return disks.Find(disk => !disk.MatchesEarlierRecord(run.Disks, savedAt));
-    }
-
-    async Task<List<ResumedDisk>> ReadDisksAsync(IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
-    {
+        var recorded = run.HasDiskIds ? run.Disks : await ValidEntriesAsync(domain, run, tops, all);
         var map = DiskMap.Of(all);
-        List<ResumedDisk> disks = [];
         foreach (var top in tops)
         {
-            disks.Add(new(map.AddressOf(top), [.. SnapshotList.ChainOf(top, all)], await ContentOfAsync(top, all)));
+            if (recorded.GetValueOrDefault(map.AddressOf(top)) != await ContentOfAsync(top, all))
+            {
+                return top;
+            }
         }
-        return disks;
+        return null;
     }
 
     /// <summary>Identifies the uppermost layer with data, so that the empty layer of a new snapshot makes no difference.</summary>
