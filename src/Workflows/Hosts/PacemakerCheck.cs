@@ -76,24 +76,35 @@ sealed partial class PacemakerCheck(XElement cib)
         {
             yield return $"Pacemaker moves '{id}' whenever a host returns. Run {Set("resource-stickiness", "100")}";
         }
+        // Each check assumes that the other advice is followed: a short failure-timeout may be all that repeats a refused start.
+        var migration = AdvisedTimeoutOf(guest, "migrate_to");
         var expiry = Duration(Meta(guest, "failure-timeout")) ?? TimeSpan.Zero;
+        // Pacemaker dates a failure from the start of its operation, and ignores one that has expired.
+        var repeatsMigrations = migrates && expiry > TimeSpan.Zero && expiry <= migration;
         var retriesStarts = Property("start-failure-is-fatal") is { } fatal && !IsTrue(fatal);
-        if (!retriesStarts && (expiry == TimeSpan.Zero || expiry > TimeSpan.FromMinutes(1)))
-        {
-            yield return $"a refused start of '{id}' is not repeated. Run 'crm_attribute -n start-failure-is-fatal -v false'";
-        }
+        var needsRetries = repeatsMigrations || expiry == TimeSpan.Zero || expiry > TimeSpan.FromMinutes(1);
         var isBounded = int.TryParse(Meta(guest, "migration-threshold"), CultureInfo.InvariantCulture, out var attempts) && attempts > 0;
-        if (retriesStarts && (!isBounded || attempts < LeastAttempts))
+        if ((retriesStarts || needsRetries) && (!isBounded || attempts < LeastAttempts))
         {
-            var harm = isBounded ? "is given up before its former host is fenced" : "is repeated without end";
+            var harm = isBounded ? "is given up before its former host is fenced" : "has no limit on its attempts";
             yield return $"a refused start of '{id}' {harm}. Run {Set("migration-threshold", "60")}";
         }
-        // Pacemaker dates a failure from the start of its operation, and ignores one that has expired.
-        if (migrates && expiry > TimeSpan.Zero && expiry <= TimeoutOf(guest, "migrate_to"))
+        if (needsRetries && !retriesStarts)
         {
-            var seconds = Math.Max(3600, 2 * TimeoutOf(guest, "migrate_to").TotalSeconds);
+            yield return $"a refused start of '{id}' is not repeated before its failure expires. "
+                + "Run 'crm_attribute -n start-failure-is-fatal -v false'";
+        }
+        if (repeatsMigrations)
+        {
+            var seconds = Math.Max(3600, 2 * migration.TotalSeconds);
             yield return $"a failed migration of '{id}' is repeated without end. Run {Set("failure-timeout", $"{seconds:0}s")}";
         }
+    }
+
+    TimeSpan AdvisedTimeoutOf(XElement guest, string name)
+    {
+        var (present, rule) = (TimeoutOf(guest, name), timeouts.Single(one => one.Operation == name));
+        return present.TotalSeconds < rule.LeastSeconds ? Duration(rule.Advised)!.Value : present;
     }
 
     string? Property(string name) => ValueOf(cib.Elements("crm_config"), name);

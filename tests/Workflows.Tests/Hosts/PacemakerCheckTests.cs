@@ -51,5 +51,20 @@ public sealed class PacemakerCheckTests
         Assert.Contains(advice, finding.Text);
     }
 
+    [Theory]
+    [InlineData("5s")]
+    [InlineData("1m")]
+    public void One_run_gives_all_the_advice_and_enables_retries_before_it_lengthens_the_failure_timeout(string expiry)
+    {
+        var earlier = Recipe.Replace("\"false\"", "\"true\"").Replace("\"60\"", "\"0\"").Replace("30m", "20s").Replace("1h", expiry);
+
+        Assert.Collection(
+            Check(earlier),
+            finding => Assert.Contains("migrate_to timeout=30m", finding.Text),
+            finding => Assert.Contains("migration-threshold -v 60", finding.Text),
+            finding => Assert.Contains("start-failure-is-fatal -v false", finding.Text),
+            finding => Assert.Contains("failure-timeout -v 3600s", finding.Text));
+    }
+
     static List<Finding> Check(string cib) => new PacemakerCheck(XElement.Parse(cib)).Run(["hosta"], lacksAgent: false);
 }
