@@ -69,6 +69,22 @@ public sealed class PendingEditTests : IDisposable
     }
 
     [Fact]
+    public void A_backup_has_the_running_definition_if_libvirt_rejects_the_next_one_with_the_disks_in_use()
+    {
+        var host = site.World.Source;
+        var running = Xml("", Disks[0], "<os><type machine='pc'/></os>").Replace("vda", "hda");
+        host.Libvirt.Run(site.Render(host, DomainXml.Parse(running)));
+        host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0], "<os><type machine='q35'/></os>"))));
+
+        var reply = site.Step(host, DefinitionAction.Export);
+
+        var archived = GuestArchive.Read(reply.Data).Definition;
+        Assert.Equal("pc", archived.Root.Element("os")!.Element("type")!.Attribute("machine")!.Value);
+        Assert.Equal("hda", Assert.Single(archived.Disks).Target);
+        Assert.Contains("lacks the edits", Assert.Single(reply.Warnings!));
+    }
+
+    [Fact]
     public void A_backup_of_the_running_definition_is_not_tied_to_the_processor_of_this_host()
     {
         var host = site.World.Source;

@@ -44,6 +44,10 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public void Define(DomainXml domain)
     {
+        if ($"{domain.Root}".Contains("machine=\"q35\"") && domain.Disks.Any(disk => disk.Target == "hda"))
+        {
+            throw Refusal.Conflict("virsh refused: IDE controllers are unsupported for this machine type");
+        }
         if ($"{domain.Root}".Contains(Typo) || Defined.Any(other => other.Name == domain.Name != (other.Uuid == domain.Uuid)))
         {
             throw Refusal.Conflict("virsh refused: the XML is invalid, or its name or UUID is in use");

@@ -60,12 +60,21 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         }
     }
 
-    /// <summary>Has libvirt define a copy under a scratch name. Without libvirt or one of the disks, nothing is checked.</summary>
     public async Task RequireAcceptedAsync(DomainXml portable)
+    {
+        if (await RejectionOfAsync(portable) is { } error)
+        {
+            throw Refusal.Invalid($"libvirt rejects this definition of guest '{portable.Name}', so it was not stored: {error}");
+        }
+    }
+
+    /// <summary>Has libvirt define a copy under a scratch name. Without libvirt or one of the disks, nothing is checked.</summary>
+    /// <returns>libvirt's error, or null.</returns>
+    public async Task<string?> RejectionOfAsync(DomainXml portable)
     {
         if (!folder.HasLibvirt || await sources.TryRenderAsync(portable) is not { } rendered)
         {
-            return;
+            return null;
         }
         // A guest always gets the same scratch UUID, so the next check removes what a killed node has left behind.
         var uuid = RequestId.UuidOf($"check {portable.Uuid}");
@@ -84,9 +93,10 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         }
         catch (Refusal rejected) when (rejected.Code == RefusalCode.Conflict)
         {
-            throw Refusal.Invalid($"libvirt rejects this definition of guest '{portable.Name}', so it was not stored: {rejected.Message}");
+            return rejected.Message;
         }
         await folder.Libvirt.UndefineAsync(uuid);
+        return null;
     }
 
     /// <summary>Refuses a copy of an earlier revision, which would undo the later changes.</summary>

@@ -35,7 +35,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, folder), new(sources, kept, folder));
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
-        (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, folder));
+        (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, gate, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, folder);
     }
 

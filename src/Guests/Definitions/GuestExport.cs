@@ -3,7 +3,7 @@ using System.Xml.Linq;
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Makes the archive of a guest for a backup, from the definition that this host would start and the disks in use.</summary>
-sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions local, GuestFolder folder)
+sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions local, DefinitionGate gate, GuestFolder folder)
 {
     public async Task<DefinitionStepReply> ExportAsync(RegisteredGuest guest)
     {
@@ -27,14 +27,19 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         var running = await local.RunningAsync(definition);
         var owner = running ?? registered?.Definition ?? definition;
         var firmware = registered is null ? FirmwareFiles.Of(owner, folder.Root).Read() : runs.StateOf(registered);
-        var chosen = new[] { definition, registered?.Definition }.OfType<DomainXml>().FirstOrDefault(one => Fits(one, owner))
-            ?? PortableXml.Edit(owner, copy => RemoveValuesOfRun(copy, definition));
-        var warnings = FirmwareFiles.Unlocated(chosen).ToList();
-        if (!ReferenceEquals(chosen, definition))
-        {
-            warnings.Add($"the backup lacks the edits for the next start of guest '{chosen.Name}', which change its firmware or TPM");
-        }
+        var lastUsed = running is null ? owner : PortableXml.Edit(running, copy => RemoveValuesOfRun(copy, definition));
+        var chosen = new[] { definition, registered?.Definition }.OfType<DomainXml>().FirstOrDefault(one => Fits(one, owner)) ?? lastUsed;
+        var omitted = ReferenceEquals(chosen, definition) ? null : "change its firmware or TPM";
         var complete = PortableXml.Edit(chosen, copy => AddDisksInUse(copy, running ?? definition));
+        if (PortableXml.Fingerprint(complete) != PortableXml.Fingerprint(chosen) && await gate.RejectionOfAsync(complete) is not null)
+        {
+            (complete, omitted) = (lastUsed, omitted ?? "do not fit the disks that it uses now");
+        }
+        var warnings = FirmwareFiles.Unlocated(complete).ToList();
+        if (omitted is not null)
+        {
+            warnings.Add($"the backup lacks the edits for the next start of guest '{complete.Name}', which {omitted}");
+        }
         return new(Data: new GuestArchive(complete, firmware).Format()) { Warnings = warnings };
     }
 
