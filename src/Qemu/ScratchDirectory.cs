@@ -43,10 +43,11 @@ sealed class ScratchDirectory : IDisposable
 
     public void Dispose()
     {
+        var owner = OwnDirectory.OwnerOf(Path);
         Remove(Path);
         inUse.Dispose();
         // NFS and FUSE keep a deleted file under a hidden name until it is closed.
-        if (OwnDirectory.IsOurs(Path))
+        if (OwnDirectory.IsOwnedBy(Path, owner))
         {
             Remove(Path);
         }
@@ -78,7 +79,10 @@ sealed class ScratchDirectory : IDisposable
     /// </summary>
     public static void RemoveLeftovers(string root, string prefix, string suffix = "")
     {
-        foreach (var directory in Directory.GetDirectories(root, $"{prefix}*{suffix}").Where(OwnDirectory.IsOurs))
+        var mappedOwner = new Lazy<uint?>(() => OwnerOfNewEntries(root));
+        bool IsOurs(string directory) => OwnDirectory.IsOurs(directory) || OwnDirectory.IsOwnedBy(directory, mappedOwner.Value);
+
+        foreach (var directory in Directory.GetDirectories(root, $"{prefix}*{suffix}").Where(IsOurs))
         {
             try
             {
@@ -93,6 +97,28 @@ sealed class ScratchDirectory : IDisposable
             {
                 // Cleanup must not fail the caller's operation; the next call tries again.
             }
+        }
+    }
+
+    /// <summary>A share can give this user's files another owner, as NFS does with <c>root_squash</c>.</summary>
+    /// <returns>Null if nothing can be created there.</returns>
+    static uint? OwnerOfNewEntries(string root)
+    {
+        var probe = System.IO.Path.Combine(root, $".spm-owner-{Guid.NewGuid():N}");
+        try
+        {
+            uint? owner;
+            using (var file = File.OpenHandle(probe, FileMode.CreateNew, FileAccess.Write))
+            {
+                // Another user could replace the name, but not the open file.
+                owner = OwnDirectory.OwnerOf($"/proc/self/fd/{file.DangerousGetHandle()}");
+            }
+            File.Delete(probe);
+            return owner;
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            return null;
         }
     }
 

@@ -31,11 +31,13 @@ static class OwnDirectory
     /// <summary>
     /// Whether the path is owned by this user and is not a symbolic link. Any user can create names in the temporary directory.
     /// </summary>
-    internal static unsafe bool IsOurs(string directory)
+    internal static bool IsOurs(string directory) => IsOwnedBy(directory, Native.geteuid());
+
+    internal static unsafe bool IsOwnedBy(string directory, uint? owner)
     {
         var result = stackalloc byte[256];
         return new DirectoryInfo(directory).LinkTarget is null
             && Native.statx(Native.AT_FDCWD, directory, Native.AT_SYMLINK_NOFOLLOW, Native.STATX_UID, result) == 0
-            && *(uint*)(result + 20) == Native.geteuid();
+            && *(uint*)(result + 20) == owner;
     }
 }

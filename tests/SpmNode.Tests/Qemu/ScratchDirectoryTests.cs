@@ -1,9 +1,10 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using OvirtSpm.Qemu;
 
 namespace OvirtSpm.SpmNode.Tests.Qemu;
 
-public sealed class ScratchDirectoryTests : IDisposable
+public sealed partial class ScratchDirectoryTests : IDisposable
 {
     const string Prefix = "spm-new-";
     readonly string root = Directory.CreateTempSubdirectory("spm-scratch-").FullName;
@@ -76,7 +77,39 @@ public sealed class ScratchDirectoryTests : IDisposable
         Assert.True(File.Exists(mine.At("made/file")));
     }
 
+    [Fact]
+    public void A_leftover_of_another_owner_is_removed_only_if_this_user_is_mapped_to_that_owner()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "only root can create files with another owner");
+        File.SetUnixFileMode(root, File.GetUnixFileMode(root) | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute
+            | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute);
+        Squashed(() => Left("dead", locked: true));
+
+        ScratchDirectory.RemoveLeftovers(root, Prefix);
+        Assert.Single(Directory.GetFileSystemEntries(root));
+
+        Squashed(() => ScratchDirectory.RemoveLeftovers(root, Prefix));
+        Assert.Empty(Directory.GetFileSystemEntries(root));
+    }
+
     public void Dispose() => Directory.Delete(root, recursive: true);
+
+    /// <summary>This thread's new files belong to nobody, as with <c>root_squash</c>.</summary>
+    static void Squashed(Action action)
+    {
+        var former = SetFileSystemUser(65534);
+        try
+        {
+            action();
+        }
+        finally
+        {
+            _ = SetFileSystemUser(former);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "setfsuid")]
+    private static partial int SetFileSystemUser(int uid);
 
     string Left(string name, bool locked)
     {
