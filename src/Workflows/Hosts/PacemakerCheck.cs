@@ -91,8 +91,9 @@ sealed partial class PacemakerCheck(XElement cib)
         }
         if (needsRetries && !retriesStarts)
         {
-            yield return $"a refused start of '{id}' is not repeated before its failure expires. "
-                + "Run 'crm_attribute -n start-failure-is-fatal -v false'";
+            yield return $"a refused start of '{id}' is not repeated before its failure expires. Give every other resource a "
+                + "migration-threshold, or it will never leave a host where it cannot start. "
+                + "Then run 'crm_attribute -n start-failure-is-fatal -v false'";
         }
         if (repeatsMigrations)
         {
