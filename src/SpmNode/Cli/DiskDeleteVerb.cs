@@ -58,12 +58,13 @@ static class DiskDeleteVerb
         var names = string.Join(", ", SnapshotsOf(disk).Select(it => $"'{it.Name}'"));
         var snapshots = names.Length == 0 ? "" : $" and its snapshots {names}; a snapshot that another disk needs is kept";
         CommandContext.Note($"this permanently deletes '{disk.Name}' ({SizeText.Format(disk.SizeBytes)}){snapshots}");
+        var effect = "and that definition will not start without it";
         if (disk.Snapshots.FirstOrDefault(one => one.Part == VolumePart.NamedParent) is { } parent)
         {
+            effect = "and will start on that parent or not at all";
             CommandContext.Note($"its parent '{parent.Name}' is kept, with the content that it had before the overlay was created");
         }
-        var effect = otherDomain is null ? "and that definition will not start without it"
-            : $"of which domain '{otherDomain}' has another version";
+        effect = otherDomain is null ? effect : $"of which domain '{otherDomain}' has another version";
         foreach (var (guest, host) in disk.DefinedIn ?? [])
         {
             CommandContext.Note($"guest '{guest}' on {host} is defined with this disk, {effect}");
