@@ -41,15 +41,17 @@ sealed class ScratchDirectory : IDisposable
 
     public string At(string name) => System.IO.Path.Combine(Path, name);
 
-    public void Dispose()
+    public void Dispose() => RemoveAndUnlock(Path, inUse);
+
+    static void RemoveAndUnlock(string directory, FileStream? inUse)
     {
-        var owner = OwnDirectory.OwnerOf(Path);
-        Remove(Path);
-        inUse.Dispose();
+        var owner = OwnDirectory.OwnerOf(directory);
+        Remove(directory);
+        inUse?.Dispose();
         // NFS and FUSE keep a deleted file under a hidden name until it is closed.
-        if (OwnDirectory.IsOwnedBy(Path, owner))
+        if (OwnDirectory.IsOwnedBy(directory, owner))
         {
-            Remove(Path);
+            Remove(directory);
         }
     }
 
@@ -90,7 +92,7 @@ sealed class ScratchDirectory : IDisposable
                 if (inUse is not null || IsAbandoned(directory))
                 {
                     KillTools(directory);
-                    Remove(directory);
+                    RemoveAndUnlock(directory, inUse);
                 }
             }
             catch (Exception stays) when (stays is IOException or UnauthorizedAccessException)
