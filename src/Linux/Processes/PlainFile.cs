@@ -32,6 +32,22 @@ static unsafe class PlainFile
         return new FileStream(file, FileAccess.ReadWrite);
     }
 
+    /// <summary>Unlike <see cref="Path.Exists"/>, this does not take an I/O error for a missing file.</summary>
+    /// <exception cref="IOException">The path cannot be examined, as during the outage of a share.</exception>
+    public static bool Exists(string path)
+    {
+        try
+        {
+            _ = File.GetAttributes(path);
+            return true;
+        }
+        catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException or PathTooLongException
+            or UnauthorizedAccessException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     /// <exception cref="Refusal">The path is a link.</exception>
     public static void RefuseLink(string path)
     {

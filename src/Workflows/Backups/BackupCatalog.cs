@@ -91,11 +91,11 @@ sealed partial class BackupCatalog
             entry.IsFolder && FileSystemName.MatchesSimpleExpression($"{Prefix}*{Suffix}", Path.GetFileName(entry.Path)));
         foreach (var inFolder in parts.Select(part => part.Path).GroupBy(part => Path.GetDirectoryName(part)!).ToList())
         {
-            var published = inFolder.Where(part => !File.Exists(Path.Combine(part, ExportTarget.TemporaryName))).ToList();
+            var published = inFolder.Where(part => !PlainFile.Exists(Path.Combine(part, ExportTarget.TemporaryName))).ToList();
             ScratchDirectory.RemoveLeftovers(inFolder.Key, Prefix, Suffix);
             // A run removes its directory after it has written the manifest, so these files never were backups.
-            var files = published.Where(part => !Directory.Exists(part)).Select(ExportTarget.TargetOf);
-            foreach (var orphan in files.Where(file => File.Exists(file) && !File.Exists(BackupManifest.PathOf(file))))
+            var files = published.Where(part => !PlainFile.Exists(part)).Select(ExportTarget.TargetOf);
+            foreach (var orphan in files.Where(file => File.Exists(file) && !PlainFile.Exists(BackupManifest.PathOf(file))))
             {
                 File.Delete(orphan);
                 NoteChange(inFolder.Key);
@@ -196,7 +196,7 @@ sealed partial class BackupCatalog
 
     List<StoredBackup> Read(IReadOnlyList<string>? images)
     {
-        if (!Directory.Exists(Location))
+        if (!PlainFile.Exists(Location) || !Directory.Exists(Location))
         {
             throw Refusal.NotFound($"{Location} is not a directory. Specify the one that was given to 'spm backup create --to', "
                 + "and check that it is mounted.");

@@ -42,7 +42,7 @@ sealed class BackupFolder(WorkflowContext context, BackupRequest request, Backup
         var earlier = current.Of(current.DiskOf(state.Disk.Top));
         // A checkpoint must tell the disk from its copy in another pool, also if that has been renamed.
         var rival = earlier.Find(one => Path.GetFullPath(one.Folder) == Location && one.Manifest.Domain != state.Disk.Domain.Status.Domain);
-        if (rival is not null || File.Exists(BackupManifest.PathOf(file)) || staged.Exists(one => one.Saved.Reply.File == file))
+        if (rival is not null || PlainFile.Exists(BackupManifest.PathOf(file)) || staged.Exists(one => one.Saved.Reply.File == file))
         {
             throw Refusal.Conflict($"the backup {rival?.File ?? file} already exists. Choose another checkpoint or directory.");
         }

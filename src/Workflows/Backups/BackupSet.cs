@@ -123,7 +123,8 @@ static class BackupSet
     static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> matches)
     {
         var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
-        var found = files.Where(file => File.Exists(BackupManifest.PathOf(file))).Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
+        var found = files.Where(file => PlainFile.Exists(BackupManifest.PathOf(file)))
+            .Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
         var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
         return found.FindAll(one => matches(one.Manifest)) switch
         {

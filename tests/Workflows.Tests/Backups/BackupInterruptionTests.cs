@@ -44,6 +44,16 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
     }
 
     [Fact]
+    public void A_manifest_that_cannot_be_examined_is_not_taken_for_missing()
+    {
+        var folder = world.Catalog.All[0].Folder;
+        File.CreateSymbolicLink($"{folder}/loop", "loop");
+
+        Assert.False(Linux.Processes.PlainFile.Exists($"{folder}/absent/db.json"));
+        Assert.Throws<IOException>(() => Linux.Processes.PlainFile.Exists($"{folder}/loop/db.json"));
+    }
+
+    [Fact]
     public void A_file_that_a_killed_export_had_not_replaced_yet_stays()
     {
         var folder = world.Catalog.All[0].Folder;
