@@ -173,6 +173,9 @@ internal static unsafe partial class Libc
     public static partial int fsync(int descriptor);
 
     [LibraryImport("libc", SetLastError = true)]
+    public static partial int fsync(SafeHandle file);
+
+    [LibraryImport("libc", SetLastError = true)]
     public static partial int posix_fadvise(int descriptor, long offset, long length, int advice);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]

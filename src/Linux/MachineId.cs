@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Linux;
 
 /// <summary>The machine id, which survives reboots and is unique unless the machine was cloned.</summary>
@@ -58,7 +60,7 @@ public static class MachineId
             using (var file = new FileStream(draft, FileMode.Create, FileAccess.Write, FileShare.None))
             {
                 file.Write(System.Text.Encoding.ASCII.GetBytes(Guid.NewGuid().ToString("N") + "\n"));
-                file.Flush(flushToDisk: true);
+                FileFlush.ToStorage(file);
             }
 
             // Nodes that start together must agree, so the first id wins and both read it back. Unlike rename, link never replaces.

@@ -54,6 +54,23 @@ public partial class KilledTests(BtrfsDisk disk)
         TestContext.Current.SendDiagnosticMessage($"{name}: {kills} kills of {string.Join(", ", calls)}");
     }
 
+    [Theory]
+    [InlineData("raw")]
+    [InlineData("qcow2")]
+    [InlineData("vmdk")]
+    public async Task An_export_whose_flush_fails_does_not_replace_the_earlier_file(string format)
+    {
+        Tool.Needs("strace");
+        var (path, target) = (await PrepareAsync(), disk.Outside($"{Guid.NewGuid():n}.img"));
+        var command = $"volume export db {target} --format {format} --force";
+        Assert.Equal(0, Run(path, command, "-o", "/dev/null", "-e", "trace=fsync"));
+        await File.WriteAllTextAsync(target, "earlier export");
+
+        Assert.Equal(1, Run(path, command, "-o", "/dev/null", "-e", "trace=fsync", "-e", "inject=fsync:error=EIO"));
+
+        Assert.Equal("earlier export", await File.ReadAllTextAsync(target));
+    }
+
     string image = "";
 
     async Task<string> PrepareAsync()

@@ -144,7 +144,7 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
         stream.ReadExactly(content);
         if (flushes)
         {
-            RandomAccess.FlushToDisk(stream.SafeFileHandle);
+            FileFlush.ToStorage(stream.SafeFileHandle, path);
         }
         return content;
     }

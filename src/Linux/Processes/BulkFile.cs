@@ -37,6 +37,13 @@ sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path,
         return ValueTask.CompletedTask;
     }
 
+    /// <summary>Call this after the last write, because the failure of a delayed write is not reported otherwise.</summary>
+    public override Task FlushAsync(CancellationToken cancellationToken)
+    {
+        FileFlush.ToStorage(this);
+        return Task.CompletedTask;
+    }
+
     protected override void Dispose(bool disposing)
     {
         direct?.Dispose();

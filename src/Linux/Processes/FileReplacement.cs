@@ -21,10 +21,11 @@ static class FileReplacement
             using (var file = new FileStream(written, new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode }))
             {
                 file.Write(bytes);
+                // The umask may have cleared some bits.
+                TrySetMode(written, mode);
+                FileFlush.ToStorage(file);
             }
-            // The umask may have cleared some bits.
-            TrySetMode(written, mode);
-            Publish(written, target, replace);
+            Rename(written, target, replace);
         }
         finally
         {
@@ -39,8 +40,13 @@ static class FileReplacement
         // Flush before the rename, so that a power failure cannot leave an incomplete file under the final name.
         using (var bytes = File.OpenHandle(written, FileMode.Open, FileAccess.ReadWrite))
         {
-            RandomAccess.FlushToDisk(bytes);
+            FileFlush.ToStorage(bytes, target);
         }
+        Rename(written, target, replace);
+    }
+
+    static void Rename(string written, string target, bool replace)
+    {
         File.Move(written, target, replace);
         FlushDirectory(Path.GetDirectoryName(target)!);
     }

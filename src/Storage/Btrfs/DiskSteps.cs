@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Btrfs;
 
@@ -40,7 +41,7 @@ static class DiskSteps
     {
         using var file = File.OpenHandle(disk, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         RandomAccess.SetLength(file, sizeBytes);
-        RandomAccess.FlushToDisk(file);
+        FileFlush.ToStorage(file, disk);
     }
 
     public static void Preallocate(int descriptor, long sizeBytes, IProgress<double> progress, CancellationToken stop)

@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Tools.Bench;
 
 /// <summary>Compares a volume served by a real node with a bare file and with other NBD servers, all on one file system.</summary>
@@ -49,7 +51,7 @@ static class DiskBench
             foreach (var (load, server) in loads.SelectMany(load => order.Select(server => (load, server))))
             {
                 // Flush first, so that this run does not pay for the previous run's cached writes.
-                RandomAccess.FlushToDisk(flushed);
+                FileFlush.ToStorage(flushed, "the test file");
                 var (before, machine) = (server.Process?.ProcessorTime, MachineTime.Now());
                 var done = await fio.MeasureAsync(server.Disk, load, time, stop);
                 results.Add(new(

@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Tools.Bench;
 
 /// <param name="Ratio">The time, relative to <c>qemu-img convert</c>, plus <c>sha256sum</c> for a backup or a restore.</param>
@@ -101,7 +103,7 @@ sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<str
         foreach (var path in Directory.EnumerateFiles(Files, "*", SearchOption.AllDirectories))
         {
             using var file = File.OpenHandle(path);
-            RandomAccess.FlushToDisk(file);
+            FileFlush.ToStorage(file, "the test file");
             BulkFile.Evict(file);
         }
     }

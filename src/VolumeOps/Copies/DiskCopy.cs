@@ -39,10 +39,10 @@ static class DiskCopy
     }
 
     /// <summary>Writes a sparse raw image to an empty file.</summary>
-    public static Task ToRawFileAsync(DiskReader source, Stream file, IProgress<double> progress, CancellationToken stop)
+    public static async Task ToRawFileAsync(DiskReader source, Stream file, IProgress<double> progress, CancellationToken stop)
     {
         file.SetLength(source.SizeBytes);
-        return CopyPipeline.RunAsync(source.Runs.Where(run => !run.Zero), source.Read, async piece =>
+        await CopyPipeline.RunAsync(source.Runs.Where(run => !run.Zero), source.Read, async piece =>
         {
             foreach (var (run, data) in piece.WithoutZeros(Qcow2Writer.ClusterBytes).Parts().Where(part => !part.Run.Zero))
             {
@@ -51,6 +51,7 @@ static class DiskCopy
             }
             progress.Report((double)piece.End / source.SizeBytes);
         }, stop, source.Buffers);
+        await file.FlushAsync(stop);
     }
 
     /// <summary>Writes a qcow2 image to an empty file.</summary>

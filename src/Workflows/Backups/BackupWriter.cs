@@ -43,7 +43,7 @@ sealed record BackupWriter(bool Compresses = false, long BytesPerSecond = 0)
             // Large pieces would turn a limited rate into bursts.
             var isLimited = BytesPerSecond > 0 && !disk.Buffers.IsEmpty;
             await copy.WriteAsync(ReadAsync, progress, stop, isLimited ? disk.Buffers[..CopyPipeline.BufferBytes] : disk.Buffers);
-            file.Flush(flushToDisk: true);
+            FileFlush.ToStorage(file);
             hash = image.Sha256;
         }
         return new(read, hash is null ? await BackupManifest.HashAsync(path, stop) : Convert.ToHexStringLower(hash));

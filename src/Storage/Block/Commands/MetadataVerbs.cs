@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Hosting;
@@ -48,7 +49,7 @@ static class MetadataVerbs
             {
                 await using var file = new FileStream(path, FileMode.CreateNew);
                 await file.WriteAsync(text, stop);
-                file.Flush(flushToDisk: true);
+                FileFlush.ToStorage(file);
             }
             else
             {

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using static OvirtSpm.Storage.Files.Kernel.ShareErrors;
 
 namespace OvirtSpm.Storage.Files.Kernel;
@@ -74,7 +75,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         RandomAccess.Write(file, bytes.Span, 0);
         RandomAccess.SetLength(file, bytes.Length);
         SetModeAndOwner(path, FileMode660);
-        RandomAccess.FlushToDisk(file);
+        FileFlush.ToStorage(file, "the file");
         return true;
     });
 
@@ -93,7 +94,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
                 : new IOException($"cannot allocate space for {At(path)}: {Errno.Text(errno)}.");
         }
         SetModeAndOwner(path, FileMode660);
-        RandomAccess.FlushToDisk(file);
+        FileFlush.ToStorage(file, "the file");
         return true;
     });
 
@@ -109,7 +110,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         using var file = System.IO.File.OpenHandle(At(path), FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
         RandomAccess.SetLength(file, sizeBytes);
         SetModeAndOwner(path, FileMode660);
-        RandomAccess.FlushToDisk(file);
+        FileFlush.ToStorage(file, "the file");
         return true;
     });
 

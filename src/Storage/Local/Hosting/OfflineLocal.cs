@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Storage.Local.Hosting;
@@ -38,6 +39,7 @@ sealed class OfflineLocal(Func<Task<ILocalStore>> read, Func<CancellationToken, 
     {
         await using var file = new FileStream(path, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0, useAsync: true);
         await pool.ExportSinceAsync(reference, since, file, progress, stop);
+        FileFlush.ToStorage(file);
         return true;
     }, stop);
 

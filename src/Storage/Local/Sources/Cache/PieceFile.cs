@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 using OvirtSpm.Formats;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
@@ -78,7 +79,7 @@ sealed class PieceFile : IDisposable
         {
             made.Write(header);
             made.SetLength(dataOffset + (count * (long)PieceBytes));
-            made.Flush(flushToDisk: true);
+            FileFlush.ToStorage(made);
         }
         File.Move(draft, path, overwrite: true);
     }
@@ -199,7 +200,7 @@ sealed class PieceFile : IDisposable
             try
             {
                 // This also makes the previous batch's state bytes durable.
-                RandomAccess.FlushToDisk(file);
+                FileFlush.ToStorage(file, "the template's cache file");
                 foreach (var piece in batch)
                 {
                     RandomAccess.Write(file, [states[piece]], HeaderBytes + piece);
@@ -207,7 +208,12 @@ sealed class PieceFile : IDisposable
             }
             catch (IOException failed)
             {
-                // After a failed flush, the kernel may have dropped the data, so fetch these pieces again.
+                // After a failed flush, the kernel may have dropped the data, so fetch these pieces again, and those that came meanwhile.
+                lock (gate)
+                {
+                    batch.AddRange(unmarked);
+                    unmarked.Clear();
+                }
                 batch.ForEach(piece => Set(piece, PieceState.Missing));
                 Failed(failed);
             }
