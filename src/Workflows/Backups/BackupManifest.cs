@@ -70,7 +70,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     {
         try
         {
-            return File.Exists(PathOf(path)) && Read(PathOf(path)) is { Base: not null } manifest
+            return PlainFile.Exists(PathOf(path)) && Read(PathOf(path)) is { Base: not null } manifest
                 && await manifest.DescribesAsync(file, stop);
         }
         catch (Refusal)
