@@ -133,6 +133,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         }
         // A disk that has moved to another kind of domain has other driver options than the stored element.
         var rendered = await sources.TryRenderAsync(guest.Definition);
-        return rendered is not null && sorted == DeviceLayout.SortedFingerprint(await sources.MakePortableAsync(rendered)) ? null : portable;
+        var isSame = rendered is not null && sorted == DeviceLayout.SortedFingerprint(await sources.MakePortableAsync(rendered));
+        return isSame ? null : portable;
     }
 }
