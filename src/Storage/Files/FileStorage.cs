@@ -60,8 +60,8 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
         }
         return PoolSettings.TryParse(bytes, out var settings, out var why) ? settings : throw Refusal.Damaged(
             $"{share.Path}: {DomainFiles.Settings} is not valid: {why}. The domain is not served without known timeouts. "
-                + "Restore the file from a backup; if there is none, recreate it with 'spm domain release' and 'spm domain adopt' once no "
-                + "host uses the domain.");
+                + "Restore the file from a backup. If there is none, stop all hosts' nodes, delete the file, and run 'spm domain release' "
+                + "and 'spm domain adopt'. That keeps the disks, but not the domain's settings, tokens and certificates.");
     }
 
     static string Explain(DomainError error, string where) => error switch
