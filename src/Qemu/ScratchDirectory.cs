@@ -10,6 +10,7 @@ namespace OvirtSpm.Qemu;
 sealed class ScratchDirectory : IDisposable
 {
     const string LockName = "lock";
+    const int Attempts = 20;
     const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>A directory without a lock file may still be being created, until it reaches this age.</summary>
@@ -27,7 +28,7 @@ sealed class ScratchDirectory : IDisposable
     /// </param>
     public static ScratchDirectory Create(string root, string prefix, string suffix = "")
     {
-        while (true)
+        for (var attempt = 0; attempt < Attempts; attempt++)
         {
             var path = System.IO.Path.Combine(root, prefix + Guid.NewGuid().ToString("N")[..8] + suffix);
             Directory.CreateDirectory(path, Private);
@@ -37,6 +38,7 @@ sealed class ScratchDirectory : IDisposable
             }
             // A concurrent RemoveLeftovers locked the new file first, and will remove the directory. Try another name.
         }
+        throw new IOException($"no file can be created and locked in {root}. Check that file system and its free space.");
     }
 
     public string At(string name) => System.IO.Path.Combine(Path, name);

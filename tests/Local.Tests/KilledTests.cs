@@ -71,6 +71,18 @@ public partial class KilledTests(BtrfsDisk disk)
         Assert.Equal("earlier export", await File.ReadAllTextAsync(target));
     }
 
+    [Fact]
+    public async Task An_export_leaves_no_file_if_the_flush_of_its_directory_fails()
+    {
+        Tool.Needs("strace");
+        var (path, folder) = (await PrepareAsync(), Directory.CreateDirectory(disk.Outside($"{Guid.NewGuid():n}")).FullName);
+        var command = $"volume export db {folder}/db.raw --format raw";
+
+        Assert.Equal(1, Run(path, command, "-o", "/dev/null", "-P", folder, "-e", "trace=fsync", "-e", "inject=fsync:error=EIO"));
+
+        Assert.Empty(Directory.GetFileSystemEntries(folder));
+    }
+
     string image = "";
 
     async Task<string> PrepareAsync()

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace OvirtSpm.Linux.Processes;
 
@@ -10,7 +11,7 @@ static class FileReplacement
 
     /// <param name="replace">If false, an existing file is kept and the call fails.</param>
     /// <exception cref="IOException">
-    /// The write failed. The target is unchanged, unless only the final flush of its directory failed.
+    /// The write failed. The target is unchanged, unless it was to be replaced and only the final flush of its directory failed.
     /// </exception>
     public static void Write(string target, ReadOnlySpan<byte> bytes, UnixFileMode mode, bool replace)
     {
@@ -48,7 +49,16 @@ static class FileReplacement
     static void Rename(string written, string target, bool replace)
     {
         File.Move(written, target, replace);
-        FlushDirectory(Path.GetDirectoryName(target)!);
+        try
+        {
+            FlushDirectory(Path.GetDirectoryName(target)!);
+        }
+        catch (IOException) when (!replace)
+        {
+            // Callers take a file that exists after a failure for that of another program.
+            File.Delete(target);
+            throw;
+        }
     }
 
     /// <summary>Some SMB and NFS shares refuse chmod. The server or the mount options then determine the mode.</summary>
@@ -72,11 +82,7 @@ static class FileReplacement
         {
             throw new IOException($"{directory} cannot be opened: {Marshal.GetLastPInvokeErrorMessage()}.");
         }
-        var failed = Native.fsync(descriptor) != 0 ? Marshal.GetLastPInvokeErrorMessage() : null;
-        _ = Native.close(descriptor);
-        if (failed is not null)
-        {
-            throw new IOException($"the file was written, but {directory} cannot be flushed: {failed}.");
-        }
+        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
+        FileFlush.ToStorage(handle, directory);
     }
 }

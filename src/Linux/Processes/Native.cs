@@ -20,9 +20,6 @@ static partial class Native
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int open(string path, int flags, uint mode);
 
-    [LibraryImport("libc", SetLastError = true)]
-    public static partial int fsync(int descriptor);
-
     [LibraryImport("libc")]
     public static partial int close(int descriptor);
 
