@@ -106,11 +106,13 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         catalog = catalog.Reread([.. poolDisks.SelectMany(disk => new[] { $"{PortableXml.ImageOf(disk)}", $"{PortableXml.IdOf(disk)}" })]);
         bool IsNew(StoredBackup backup) => saved.Any(one => one.Reply.File == Path.GetFullPath(backup.File));
 
+        // The catalog omits a manifest that it fails to read, and an older backup would then take its place.
+        var backups = catalog.All.Concat(saved.Select(one => new StoredBackup(one.Reply.File, one.Manifest))).ToList();
         List<ArchivedDisk> entries = [];
         foreach (var disk in poolDisks)
         {
             // A disk that this run has not saved gets its newest backup.
-            var backup = catalog.All.Where(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null))
+            var backup = backups.Where(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null))
                 .MaxBy(one => (IsNew(one), one.Disk.Alias == PortableXml.AliasOf(disk), Path.GetFullPath(one.Folder) == folder));
             if (backup is { Manifest: var manifest })
             {
