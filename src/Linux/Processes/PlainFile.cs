@@ -61,11 +61,12 @@ static unsafe class PlainFile
     {
         var handle = OpenAny(directory, name, path, flags);
         FileStatus status;
-        if (Libc.statx((int)handle.DangerousGetHandle(), "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE, &status) != 0
-            || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+        var hasFailed = Libc.statx((int)handle.DangerousGetHandle(), "", Libc.AT_EMPTY_PATH, Libc.STATX_TYPE, &status) != 0;
+        if (hasFailed || (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
         {
+            var failure = hasFailed ? ImageFile.FailureOf(path, Marshal.GetLastPInvokeError()) : IsSpecial(path);
             handle.Dispose();
-            throw IsSpecial(path);
+            throw failure;
         }
         return handle;
     }

@@ -187,12 +187,26 @@ sealed partial class BackupCatalog
         : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
             ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);
 
-    static string? FileProblemOf(StoredBackup link) => new FileInfo(link.File) switch
+    static string? FileProblemOf(StoredBackup link)
     {
-        { LinkTarget: not null } => $"{link.File} is a symbolic link, which is not followed",
-        { Exists: false } => $"{link.File} is missing",
-        var file => file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null,
-    };
+        var file = new FileInfo(link.File);
+        try
+        {
+            if (file.LinkTarget is not null)
+            {
+                return $"{link.File} is a symbolic link, which is not followed";
+            }
+            return file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null;
+        }
+        catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return $"{link.File} is missing";
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
+        }
+    }
 
     List<StoredBackup> Read(IReadOnlyList<string>? images)
     {

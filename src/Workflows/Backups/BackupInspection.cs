@@ -93,7 +93,8 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         problems.ForEach(context.Note);
         if (disks.Count(one => one.Problem is not null) + problems.Count is > 0 and var broken)
         {
-            throw Refusal.Damaged($"{broken} of the backups cannot be restored. Replace the missing or changed files from a copy, "
+            throw Refusal.Damaged($"{broken} of the backups cannot be restored. If a file could not be read, check its storage and "
+                + "verify again. Replace missing or changed files from a copy, "
                 + "or delete those backups and run 'spm backup create --auto'.");
         }
         if (disks is [])
