@@ -14,7 +14,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         world = await BackupWorld.StartAsync();
-        await world.AddGuestAsync("vm", 0, 1);
+        guest = await world.AddGuestAsync("vm", 0, 1);
         await world.BackUpAsync(world.Nightly("mon"));
     }
 
@@ -51,6 +51,25 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
 
         Assert.False(Linux.Processes.PlainFile.Exists($"{folder}/absent/db.json"));
         Assert.Throws<IOException>(() => Linux.Processes.PlainFile.Exists($"{folder}/loop/db.json"));
+    }
+
+    [Fact]
+    public async Task An_archive_names_the_backups_of_its_run_even_if_a_manifest_cannot_be_read_again()
+    {
+        Assert.True(await world.TryStartAsync(guest));
+        var folder = $"{world.Backups}/tue";
+        var command = new TestCommand(world.Nodes)
+        {
+            // The first domain's backup is published before the second one begins.
+            BeforeRequest = () => Directory.Exists(folder) && Directory.GetFiles(folder, "*.json") is [var manifest]
+                ? File.WriteAllTextAsync(manifest, "") : Task.CompletedTask,
+        };
+
+        await world.TryBackUpAsync(world.Nightly("tue"), command.Context);
+
+        Assert.NotEmpty(world.Catalog.Unreadable);
+        var archive = GuestArchives.Read(world.Backups, GuestArchives.PathOf(folder, "vm"));
+        Assert.Equal(["tue", "tue"], archive.Disks.Select(disk => disk.Checkpoint));
     }
 
     [Fact]
