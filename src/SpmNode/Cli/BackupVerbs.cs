@@ -139,10 +139,16 @@ static class BackupVerbs
 
     static async Task ServeAsync(ParseResult parsed, GuestWork.Backup work, string? on, CancellationToken stop)
     {
-        var task = await RunningGuest.ChooseAsync(ContextOf(parsed, stop), CommonOptions.UrlOf(parsed, url), work,
+        var context = ContextOf(parsed, stop);
+        var task = await RunningGuest.ChooseAsync(context, CommonOptions.UrlOf(parsed, url), work,
             live: running => running.FollowAsync(null, stop, isEnough: now => now.Guest?.Exports is not null),
-            stopped: _ => throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to."),
+            stopped: _ => throw Refusal.Conflict($"no watched guest runs on '{work.Disks![0]}', and --serve needs its QEMU. Use --to. "
+                + "If its guest is running, check 'spm status' and try again."),
             on);
+        if (work.Guest is not null && context.Domains.All.Count > 1)
+        {
+            context.Note($"only one domain's disks are served. If guest '{work.Guest}' has others, such as local ones, use --to for them.");
+        }
         if (parsed.GetValue(json))
         {
             Output.WriteJson(task);

@@ -320,7 +320,8 @@ sealed class LocalStoragePool : IWorkingPool
     {
         { IsThere: false } volume => throw Refusal.Conflict(
             $"{LocalDescription.Called(volume.Notes)} cannot be {done}: it is not on this host. "
-            + (volume.Notes.IsTemplate ? "Fetch it with 'spm template fetch'." : "'spm volume activate' recreates it from its template.")),
+            + (volume.Notes.IsTemplate ? "Fetch it with 'spm template fetch'."
+                : "'spm volume activate' recreates it from its template, if it has one. To restore a backup of it, use --in-place.")),
         { Notes.Content: VolumeContent.Tree } volume => throw Refusal.Unsupported($"{LocalDescription.Called(volume.Notes)} cannot be "
             + $"{done}: it is a directory tree, not a disk. 'spm volume activate --print path' prints its location; archive it with tar."),
         var volume => volume,
