@@ -71,13 +71,19 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
         return Read(report, "image-end-offset", $"volume {image.Volume}");
     }
 
-    public async Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop)
+    public Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop) =>
+        MeasureMergeAsync(upper, lower, async () => await Qcow2Union.EndAsync(Image(upper), Image(lower), capacityBytes));
+
+    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop) => MeasureMergeAsync(upper, raw, async () =>
+        await RawGrowth.MeasureAsync(Image(upper), Image(raw), await space.RunsAsync(raw.Volume, raw.SizeBytes) ?? [], raw.IsSparse, stop));
+
+    async Task<long> MeasureMergeAsync(ImageLayer upper, ImageLayer lower, Func<Task<long>> measure)
     {
         using var first = space.Open(upper.Volume);
         using var second = space.Open(lower.Volume);
         try
         {
-            return await Qcow2Union.EndAsync(Image(upper), Image(lower), capacityBytes);
+            return await measure();
         }
         catch (Qcow2Refused refused)
         {

@@ -143,23 +143,27 @@ public sealed class FullShareTests : IDisposable
     }
 
     [Theory]
-    [InlineData("64k", 2)]
-    [InlineData("8M", 1)]
+    [InlineData("0 64k", 2)]
+    [InlineData("0 8M", 1)]
+    [InlineData("7M 9M", 2)]
     public async Task In_a_full_file_system_a_merge_into_a_sparse_raw_volume_starts_only_if_it_can_overwrite(string written, int left)
     {
         using var share = await TestShare.CreateAsync(mounted);
         var spm = await share.LeadAsync();
         var disk = await spm.AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", $"{Guid.NewGuid()}", 16 * MiB, "raw", "disk"));
-        Tool.Run("qemu-io", "-f", "raw", "-c", $"write -P 1 0 {written}", share.FileOf(disk.Volume));
+        Tool.Run("qemu-io", "-f", "raw", "-c", $"write -P 1 {written}", share.FileOf(disk.Volume));
         var top = await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "disk" });
         Qemu.Write(share.FileOf(top.Volume), 2, "0", "8M");
+        Tool.Run("qemu-io", "-d", "unmap", "-c", "discard 8M 8M", share.FileOf(top.Volume));
+        var before = File.ReadAllBytes(share.FileOf(disk.Volume));
+        byte[] merged = [.. Enumerable.Repeat((byte)2, 8 << 20), .. new byte[8 << 20]];
 
         var failure = await Record.ExceptionAsync(
             () => FillAndRunAsync(() => spm.AskAsync(new VolumeChange.DeleteSnapshot("monday") { Volume = "disk" })));
 
         Assert.Equal(left, (await share.ListAsync()).Count);
         Assert.Equal(left == 2, failure is Refusal { Code: RefusalCode.NoSpace });
-        Assert.Equal(left == 2 ? 1 : 2, File.ReadAllBytes(share.FileOf(disk.Volume))[0]);
+        Assert.True(File.ReadAllBytes(share.FileOf(disk.Volume)).SequenceEqual(left == 2 ? before : merged));
         await spm.StopAsync();
     }
 

@@ -128,7 +128,10 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge may grow a qcow2 parent beyond its own capacity. The real limit was set when the file was opened.
         var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : CowSizes.LargestCapacityBytes;
-        return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
+        return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent)
+        {
+            IsSparse = slot is { Format: VolumeFormat.Raw, Allocation: VolumeAllocation.Sparse },
+        };
     }
 
     protected override async Task<string?> TruncationAsync(VolumeInfo volume) =>

@@ -14,6 +14,9 @@ sealed record ImageLayer(string Volume, VolumeFormat Format, long SizeBytes, IRe
     /// <summary>For a new volume: whatever has not been written reads as zeros. This is never true of a raw volume on a LUN.</summary>
     public bool IsBlank { get; init; }
 
+    /// <summary>For a raw file that is not preallocated: a merge punches holes where the guest has trimmed.</summary>
+    public bool IsSparse { get; init; }
+
     /// <summary>For a clone in a file: it may share blocks with the files of its source.</summary>
     public bool MayShare { get; init; }
 

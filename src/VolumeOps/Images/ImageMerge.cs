@@ -263,11 +263,12 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
         var capacity = Math.Max(top.Slot!.CapacityBytes, below.Slot!.CapacityBytes);
         if (below.Slot.Format == VolumeFormat.Raw)
         {
-            if (below.AllocatedBytes < below.Slot.CapacityBytes)
+            var holeBytes = capacity - below.AllocatedBytes;
+            if (holeBytes > 0 && work.Layer(below) is { Path: not null } file)
             {
-                // R46: a sparse file grows. How much of the new data overwrites the old is unknown, so this is the least growth.
-                await MaintenanceSpace.RequireAsync(await work.SpaceAsync(), top.AllocatedBytes - below.AllocatedBytes,
-                    async () => await tool.DataBytesAsync(work.Layer(top)) - below.AllocatedBytes, $"volume {top.Name} was not merged");
+                await MaintenanceSpace.RequireAsync(await work.SpaceAsync(), holeBytes,
+                    async () => Math.Min(holeBytes, await tool.RawGrowthAsync(work.Layer(top), file, stop)),
+                    $"volume {top.Name} was not merged");
             }
             return capacity > below.Slot.CapacityBytes ? await work.GrowRawAsync(below, capacity) : below;
         }
