@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
@@ -91,14 +92,14 @@ public sealed class EarlierRecordTests
             recorded[LayerOf(volumeEntry)] = VersionOf(volumeEntry);
         }
 
-        var save = new EarlierSave(recorded, 50);
+        var save = new EarlierSave(recorded.ToImmutableDictionary(), 50);
 
         Assert.Equal(resumes, save.HasLeft(top.Slot.Image, [top, lower], VersionOf(content)));
         Assert.False(save.HasLeft(top.Slot.Image, [lower], VersionOf("lower 1")));
     }
 
     [Fact]
-    public void G7_a_node_keeps_only_the_valid_entries_of_an_earlier_release()
+    public void G7_a_node_drops_only_the_outdated_entries_of_an_earlier_release()
     {
         using var site = new GuestSite();
         var host = site.World.Source;
@@ -112,6 +113,7 @@ public sealed class EarlierRecordTests
         Assert.True(earlier.Remove("HasDiskIds"));
         Assert.Single(earlier["Disks"]!.AsObject());
         earlier["Disks"]![GuestSite.Disks[1]] = "the content of an earlier run";
+        earlier["Disks"]![$"{Guid.AllBitsSet}"] = "the content of a disk that may return";
         File.WriteAllText(file, $"{earlier}");
 
         var converted = site.World.Await(host.CallAsync(async _ =>
@@ -120,7 +122,25 @@ public sealed class EarlierRecordTests
             return File.ReadAllText(file);
         }));
 
-        Assert.Equal(current, converted);
+        var record = JsonNode.Parse(converted)!;
+        Assert.Equal($"{Guid.AllBitsSet}", Assert.Single(record["Earlier"]!["Entries"]!.AsObject()).Key);
+        record["Earlier"] = null;
+        Assert.Equal(current, record.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData(40, "shop")]
+    [InlineData(50, "base")]
+    public async Task G7_a_manual_overlay_counts_for_an_earlier_save_only_if_it_is_older(long created, string savedTop)
+    {
+        using var site = new GuestSite();
+        await RegisterOnBranchAsync(site);
+        var all = (await LunReader.ViewAsync(await PoolDomain.OpenAsync(site.World.Lun))).Volumes;
+        var (overlay, parent) = (all.Single(one => one.Alias == "shop"), all.Single(one => one.Alias == "base"));
+        overlay = overlay with { Slot = overlay.Slot! with { CreatedUnixSeconds = created } };
+        var save = new EarlierSave(ImmutableDictionary<Guid, string>.Empty.Add(overlay.Slot.Image, "content"), 50);
+
+        Assert.Equal(savedTop, save.DisksIn([overlay, parent]).FindDisk(overlay.Slot.Image)?.Alias);
     }
 
     /// <returns>The branch's id.</returns>

@@ -26,7 +26,7 @@ sealed class SavedGuests(LiveHost host, string folder)
 
     /// <summary>Starts a new run. Call this before the guest's disks are attached.</summary>
     public void Begin(DomainXml domain) => Update(domain.Uuid, last =>
-        new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain) });
+        new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain), Earlier = last?.Earlier });
 
     /// <summary>Writes the run's id into a running domain's metadata, unless that has already been done.</summary>
     public async Task MarkAsync(Guid domain)
@@ -54,11 +54,12 @@ sealed class SavedGuests(LiveHost host, string folder)
             var map = DiskMap.Of(all);
             // Only a start that has failed needs the entries of the run before it.
             disks = run.IsMarked ? [] : disks;
+            var earlier = run.IsMarked ? null : run.Earlier;
             foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
             {
                 disks = map.FindAddress(disk) is { } top ? disks.SetItem(map.AddressOf(top), await ContentOfAsync(top, all)) : disks;
             }
-            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasEnded = true, HasDiskIds = true } : now);
+            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, Earlier = earlier, HasEnded = true, HasDiskIds = true } : now);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
         {
@@ -98,7 +99,7 @@ sealed class SavedGuests(LiveHost host, string folder)
             return false;
         }
         var all = await host.Volumes.ReadAsync();
-        return await FindChangedAsync(domain, run, [.. tops.Select(top => VolumeLookup.Find(top, all))], all) is null;
+        return await FindChangedAsync(run, [.. tops.Select(top => VolumeLookup.Find(top, all))], all) is null;
     }
 
     /// <summary>Rewrites the records of 1.1.0 before a merge or a deletion can hide which of their entries are outdated.</summary>
@@ -107,40 +108,39 @@ sealed class SavedGuests(LiveHost host, string folder)
         IReadOnlyList<VolumeInfo>? all = null;
         foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*.json") : [])
         {
-            if (Guid.TryParse(Path.GetFileNameWithoutExtension(file), out var domain)
-                && Read(domain) is { HasEnded: true, HasDiskIds: false } run)
+            if (!Guid.TryParse(Path.GetFileNameWithoutExtension(file), out var domain)
+                || Read(domain) is not { HasEnded: true, Earlier: not null } run)
             {
-                await ConvertAsync(domain, run, all ??= await host.Volumes.ReadAsync());
+                continue;
+            }
+            all ??= await host.Volumes.ReadAsync();
+            try
+            {
+                var converted = await ConvertAsync(run, all);
+                Update(domain, now => now?.Id == run.Id ? converted : now);
+            }
+            catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
+            {
+                host.Log.Warn($"{file} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
             }
         }
     }
 
-    async Task ConvertAsync(Guid domain, Run run, IReadOnlyList<VolumeInfo> all)
+    /// <summary>Keeps those entries of 1.1.0 that describe the disks as they are, under the disks' ids.</summary>
+    /// <param name="wanted">Only these volumes' images are examined; null for all.</param>
+    async Task<Run> ConvertAsync(Run run, IReadOnlyList<VolumeInfo> all, List<VolumeInfo>? wanted = null)
     {
-        var images = run.Disks.Keys.Select(key => all.FirstOrDefault(volume => volume.Uuid == key)?.Slot?.Image ?? key).Distinct();
-        try
+        if (run.Earlier is not { } save)
         {
-            var disks = await ValidEntriesAsync(domain, run, images.SelectMany(DiskMap.Of(all).TopsIn), all);
-            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, HasDiskIds = true } : now);
+            return run;
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
-        {
-            host.Log.Warn($"{PathOf(domain)} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
-        }
-    }
-
-    /// <summary>Those entries of a 1.1.0 record that describe these disks as they are, by the disks' ids.</summary>
-    async Task<ImmutableDictionary<Guid, string>> ValidEntriesAsync(
-        Guid domain, Run run, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
-    {
-        var save = new EarlierSave(run.Disks, new DateTimeOffset(File.GetLastWriteTimeUtc(PathOf(domain))).ToUnixTimeSeconds());
-        var (map, valid) = (DiskMap.Of(all), ImmutableDictionary<Guid, string>.Empty);
-        foreach (var top in tops)
+        var (map, disks) = (save.DisksIn(all), run.Disks);
+        foreach (var top in map.Tops.Where(top => wanted?.Exists(one => one.Slot?.Image == top.Slot!.Image) != false))
         {
             var (id, content) = (map.AddressOf(top), await ContentOfAsync(top, all));
-            valid = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? valid.SetItem(id, content) : valid;
+            disks = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? disks.SetItem(id, content) : disks;
         }
-        return valid;
+        return run with { Disks = disks, Earlier = save.MissingFrom(all) };
     }
 
     async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
@@ -155,13 +155,13 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return await FindChangedAsync(saved.Uuid, run, tops, all) is { } top
+        return await FindChangedAsync(run, tops, all) is { } top
             ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
     }
 
-    async Task<VolumeInfo?> FindChangedAsync(Guid domain, Run run, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    async Task<VolumeInfo?> FindChangedAsync(Run run, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
-        var recorded = run.HasDiskIds ? run.Disks : await ValidEntriesAsync(domain, run, tops, all);
+        var recorded = (await ConvertAsync(run, all, tops)).Disks;
         var map = DiskMap.Of(all);
         foreach (var top in tops)
         {
@@ -194,7 +194,17 @@ sealed class SavedGuests(LiveHost host, string folder)
     {
         try
         {
-            return JsonSerializer.Deserialize<Run>(File.ReadAllBytes(PathOf(domain))) is { Disks: not null } run ? run : null;
+            var path = PathOf(domain);
+            if (JsonSerializer.Deserialize<Run>(File.ReadAllBytes(path)) is not { Disks: not null } run)
+            {
+                return null;
+            }
+            if (run.HasDiskIds || !run.HasEnded)
+            {
+                return run;
+            }
+            var savedAt = new DateTimeOffset(File.GetLastWriteTimeUtc(path)).ToUnixTimeSeconds();
+            return run with { Disks = [], Earlier = new(run.Disks, savedAt), HasDiskIds = true };
         }
         catch (Exception absent) when (absent is IOException or JsonException)
         {
@@ -239,5 +249,8 @@ sealed class SavedGuests(LiveHost host, string folder)
 
         /// <summary>Each disk of the run was recorded under its id. Version 1.1.0 did that only for a disk without a branch.</summary>
         public bool HasDiskIds { get; init; }
+
+        /// <summary>The entries of 1.1.0 that have not been compared with their disks yet.</summary>
+        public EarlierSave? Earlier { get; init; }
     }
 }
