@@ -33,6 +33,10 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         var origins = BackupOrigins.Of(
             context, async () => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false));
         var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, origins);
+        if (checkpoint is null)
+        {
+            DoubtfulBackup.RefuseLikely(stored, archive.Definition, catalog);
+        }
         context.Note($"restoring {stored.File}");
         var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
             stored, archive.Definition, catalog, readsData: true, context.Stop);

@@ -22,4 +22,25 @@ public sealed class DoubtfulBackupTests
 
         Assert.Equal(isDoubtful, DoubtfulBackup.MayBeOfOtherDisk(backup, disk));
     }
+
+    [Fact]
+    public async Task The_backup_of_a_branch_with_another_name_is_restored_only_from_a_chosen_checkpoint()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        var stored = Assert.Single(GuestArchives.In(world.Catalog));
+        var archive = GuestArchives.Read(world.Backups, stored.File);
+        var source = archive.Definition.Disks[0].Element.Element("source")!;
+        source.SetAttributeValue("alias", "trial");
+        source.SetAttributeValue("branch", "yes");
+        GuestArchives.Write(stored.Folder, archive);
+        var command = new TestCommand(world.Nodes);
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => GuestSource.FindAsync(command.Context, world.Backups, "vm", null, null));
+        await (await GuestSource.FindAsync(command.Context, world.Backups, "vm", "mon", null)).VerifyAsync();
+
+        Assert.Contains("'--checkpoint mon'", refused.Message);
+        Assert.Contains(command.Notes, note => note.Contains("the content of another disk"));
+    }
 }
