@@ -47,6 +47,27 @@ public sealed class EarlierRecordTests
     }
 
     [Fact]
+    public void A_node_records_the_time_of_a_snapshot_that_a_guest_reads()
+    {
+        using var site = new GuestSite();
+        var snapshot = $"{Guid.NewGuid()}";
+        site.World.Await(site.World.Spm.CallAsync(async node =>
+        {
+            await node.AskAsync(new CreateVolumeRequest(snapshot, $"{Guid.NewGuid()}", 1 << 20, "cow", "logs"));
+            return await node.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "logs" });
+        }));
+        var reader = GuestSite.DiskXml("vdb", snapshot).Replace("<source ", "<readonly/><source alias='logs@monday' ");
+        var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("</devices>", $"{reader}</devices>");
+        var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
+        site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+        Assert.DoesNotContain("@@", site.Stored()!.Xml);
+
+        site.Wait(35);
+
+        Assert.Contains("logs@monday@@", site.Stored()!.Xml);
+    }
+
+    [Fact]
     public async Task An_attachment_that_has_its_top_volume_as_its_id_gets_the_id_of_the_disk()
     {
         using var site = new GuestSite();

@@ -21,15 +21,19 @@ static partial class SourceLabel
 
     public static string ExportNameOf(VolumeInfo volume, DiskMap disks) => disks.PartOf(volume) switch
     {
-        DiskPart.Top => $"{volume.Uuid}:{DiskCode}",
+        DiskPart.Top => DiskExportNameOf(volume),
         _ when volume.Slot?.TakenAt() is { } time => $"{volume.Uuid}:{FirstTimeCode + (time * CodeStep)}",
         _ => $"{volume.Uuid}",
     };
+
+    public static string DiskExportNameOf(VolumeInfo volume) => $"{volume.Uuid}:{DiskCode}";
 
     /// <summary>Whether an NBD element stands for the current content of its volume's disk.</summary>
     public static bool FollowsDisk(DomainDisk disk) => CodeOf(disk) == DiskCode;
 
     public static bool IsMissing(DomainDisk disk) => disk.ReadOnly && Guid.TryParse(SourceOf(disk, "name"), out _);
+
+    public static bool HasTime(DomainDisk disk) => TimeOf(disk) is not null;
 
     public static void SetDisk(DomainDisk disk) =>
         disk.Element.Element("source")!.SetAttributeValue("name", $"{SourceOf(disk, "name")}:{DiskCode}");

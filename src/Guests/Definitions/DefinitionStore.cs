@@ -135,6 +135,6 @@ sealed class DefinitionStore(AttachmentService disks)
         seen.TryRemove(guest.Volume.Uuid, out _);
     }
 
-    async Task<RegisteredGuest> ReadAsync(VolumeInfo volume) =>
+    public async Task<RegisteredGuest> ReadAsync(VolumeInfo volume) =>
         seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
 }

@@ -26,13 +26,16 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
-    /// <summary>Gives each disk that a record of version 1.1.0 names by its alias the id of the disk that has this alias now.</summary>
+    /// <summary>Adds what a record of version 1.1.0 lacks: the id of a disk that it names by its alias, and a snapshot's time.</summary>
     /// <returns>Null if there is no such disk.</returns>
     public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable)
     {
-        var targets = portable.Disks.Where(PortableXml.IsBranchWithoutId).Select(disk => disk.Target).ToList();
+        static bool IsIncomplete(DomainDisk disk) => PortableXml.IsBranchWithoutId(disk)
+            || disk.ReadOnly && !SourceLabel.HasTime(disk) && PortableXml.AliasOf(disk)?.Contains('@', StringComparison.Ordinal) == true;
+
+        var targets = portable.Disks.Where(IsIncomplete).Select(disk => disk.Target).ToList();
         var found = targets is [] ? [] : await ResolveAsync(portable);
-        targets.RemoveAll(target => !found.ContainsKey(target));
+        targets.RemoveAll(target => !found.TryGetValue(target, out var one) || IsIncomplete(new(XElement.Parse(one.Source.Portable))));
         return targets is [] ? null : PortableXml.Edit(portable, copy =>
         {
             foreach (var disk in copy.Disks.Where(disk => targets.Contains(disk.Target)))

@@ -49,6 +49,11 @@ sealed class GuestDefinitions : IGuestDefinitions
     public bool MayBeRegistered(DomainXml domain, IEnumerable<VolumeInfo> all) => PortableXml.RevisionOf(domain) is not null
         || DefinitionStore.In(all).Any(volume => volume.Slot.Guest() == domain.Uuid) || folder.Published.Contains(domain.Name);
 
+    /// <returns>Null unless the guest is registered in this domain.</returns>
+    public async Task<DomainXml?> FindRecordAsync(Guid guest, IReadOnlyList<VolumeInfo> all) =>
+        DefinitionStore.In(all).FirstOrDefault(one => one.Slot.Guest() == guest) is { } volume
+            && await store.ReadAsync(volume) is { Record: not null } found ? found.Definition : null;
+
     public async Task<DefinitionReply> StartAsync(string guest)
     {
         var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;

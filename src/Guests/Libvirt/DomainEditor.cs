@@ -125,42 +125,14 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             if (DomainDisks.TopOf(disk, all) is { } top && written.Any(one => DomainDisks.TopOf(one, all) == top))
             {
-                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, readOnly: true, name: null), keepsOptions: true));
+                await StoreAsync(stored, Relinked(disk.Xml, top, all));
             }
         }
     }
 
-    /// <summary>Release 1.1.0 named a disk that had a branch by its top volume, which the next revert or merge deletes.</summary>
-    public async Task ReplaceFormerPathsAsync()
-    {
-        var definitions = LibvirtFiles.In("/etc/libvirt/qemu", "*.xml");
-        if (definitions is [])
-        {
-            return;
-        }
-        var all = await host.Volumes.ReadAsync();
-        var map = DiskMap.Of(all);
-        foreach (var domain in definitions.Where(domain => FormerPathsOf(domain).Any()))
-        {
-            var stored = await Virsh.DefinitionAsync(domain.Uuid);
-            foreach (var (disk, top) in FormerPathsOf(stored))
-            {
-                await StoreAsync(stored, Renewed(disk.Xml, Element(top, all, disk.Xml.ReadOnly, name: null), keepsOptions: true));
-            }
-        }
-
-        IEnumerable<(PoolDisk Disk, VolumeInfo Top)> FormerPathsOf(DomainXml domain)
-        {
-            foreach (var disk in poolDisks.Of(domain).Where(disk => disk.Above == 0))
-            {
-                if (disk.Names is [(var id, true)] && all.Any(volume => volume.Uuid == id)
-                    && DomainDisks.TopOf(disk, all) is { } top && map.PartOf(top) == DiskPart.Top && map.AddressOf(top) != id)
-                {
-                    yield return (disk, top);
-                }
-            }
-        }
-    }
+    /// <summary>Gives an element the permanent path of this volume, with the same options.</summary>
+    public XElement Relinked(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all) =>
+        Renewed(disk, Element(top, all, disk.ReadOnly, name: null), keepsOptions: true);
 
     /// <summary>A writable disk's element for its present chain, with the same options and the same data path.</summary>
     public XElement Current(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
@@ -257,7 +229,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return named?.Uuid == top.Uuid && !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
     }
 
-    static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
+    public static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
         Virsh.RunAsync("update-device", $"{stored.Uuid}", disk, "--config", "--file");
 
     /// <returns>Null for a transient domain.</returns>

@@ -168,7 +168,8 @@ sealed partial class LibvirtGuests(
         Dictionary<string, (Task Check, object? Seen)> checks = [];
         stop.Register(host.Links.Stop);
         var publishing = Task.CompletedTask;
-        var (hasConvertedSaves, hasReplacedFormerPaths) = (false, false);
+        var hasConvertedSaves = false;
+        var formerSources = new FormerSources(host, poolDisks, editor, definitions);
         for (; !stop.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, stop))
         {
             if (!disks.IsReady)
@@ -208,10 +209,9 @@ sealed partial class LibvirtGuests(
                 await saved.ConvertEarlierRecordsAsync();
                 hasConvertedSaves = true;
             }
-            if (!hasReplacedFormerPaths && Environment.IsPrivilegedProcess)
+            if (Environment.IsPrivilegedProcess)
             {
-                await editor.ReplaceFormerPathsAsync();
-                hasReplacedFormerPaths = true;
+                await formerSources.ReplaceAsync();
             }
         }
 

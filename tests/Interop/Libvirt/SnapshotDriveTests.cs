@@ -60,6 +60,29 @@ public sealed class SnapshotDriveTests
         Assert.Contains($":{1L << 62}", await pool.A.DoAsync("virsh domblklist vm; virsh destroy vm"));
     }
 
+    [Theory]
+    [InlineData("block", "true")]
+    [InlineData("block", "spm disk create db 16M; spm guest attach vm db; spm guest register vm")]
+    [InlineData("file", "true")]
+    public async Task A_node_labels_the_read_only_sources_that_an_earlier_release_has_defined(string kind, string register)
+    {
+        await using var pool = await LibvirtPool.StartAsync(kind);
+        await pool.A.DoAsync($"""
+            spm disk create maps 16M; spm disk create logs 16M; spm disk snapshot logs monday
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm maps --cdrom; spm guest attach vm logs@monday --read-only; {register}
+            """);
+        var labelled = await pool.A.DoAsync("virsh domblklist vm | tee /run/labelled");
+        await pool.A.KillAsync("node", "TERM");
+        await pool.A.DoAsync("virsh dumpxml vm | sed -E 's/@@[0-9]+|:[0-9]{19}//' | virsh define /dev/stdin");
+        Assert.NotEqual(labelled, await pool.A.DoAsync("virsh domblklist vm"));
+
+        await pool.A.StartNodeAsync();
+
+        await pool.A.UntilAsync("the sources are labelled", "virsh domblklist vm | cmp - /run/labelled");
+        await pool.A.DoAsync("virsh start vm; virsh destroy vm");
+    }
+
     [Fact]
     public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
     {

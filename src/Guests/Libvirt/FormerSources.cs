@@ -1,0 +1,84 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>Corrects the disk sources that version 1.1.0 wrote into libvirt's definitions.</summary>
+/// <remarks>
+/// That version named a disk that had a branch by its top volume, which the next revert or merge deletes, and wrote no
+/// <see cref="SourceLabel"/>. A migration can bring such a definition at any time.
+/// </remarks>
+sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor editor, GuestDefinitions registered)
+{
+    const string Folder = "/etc/libvirt/qemu";
+
+    DateTime examined;
+
+    /// <summary>Does nothing unless a definition has changed since the last call.</summary>
+    public async Task ReplaceAsync()
+    {
+        var modified = Directory.GetLastWriteTimeUtc(Folder);
+        if (modified == examined || LibvirtFiles.In(Folder, "*.xml") is not [_, ..] definitions)
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        var map = DiskMap.Of(all);
+        foreach (var domain in definitions)
+        {
+            var needsRecord = PortableXml.RevisionOf(domain) is not null && domain.Disks.Any(SourceLabel.IsMissing);
+            var record = needsRecord ? await registered.FindRecordAsync(domain.Uuid, all) : null;
+            if (!CorrectionsOf(domain, record, all, map).Any())
+            {
+                continue;
+            }
+            var stored = await Virsh.DefinitionAsync(domain.Uuid);
+            foreach (var element in CorrectionsOf(stored, record, all, map))
+            {
+                await DomainEditor.StoreAsync(stored, element);
+            }
+        }
+        examined = modified;
+    }
+
+    /// <summary>Only a registered guest's record shows whether a snapshot was still the disk when it was attached.</summary>
+    /// <returns>Null if that record is in another domain, or has another disk.</returns>
+    static string? ExportNameOf(DomainXml domain, DomainDisk? recorded, VolumeInfo volume, DiskMap map)
+    {
+        var id = recorded is null ? null : PortableXml.IdOf(recorded);
+        if (map.PartOf(volume) == DiskPart.Top || PortableXml.RevisionOf(domain) is null || id == map.AddressOf(volume))
+        {
+            return SourceLabel.ExportNameOf(volume, map);
+        }
+        return id is not null && id == map.IdOf(volume) ? SourceLabel.DiskExportNameOf(volume) : null;
+    }
+
+    IEnumerable<XElement> CorrectionsOf(DomainXml domain, DomainXml? record, IReadOnlyList<VolumeInfo> all, DiskMap map)
+    {
+        foreach (var disk in poolDisks.Of(domain).Where(disk => disk.Above == 0))
+        {
+            if (DomainDisks.TopOf(disk, all, map) is not { } top)
+            {
+                continue;
+            }
+            var (isTop, isSnapshot) = (map.PartOf(top) == DiskPart.Top, top.Slot?.TakenAt() is not null);
+            if (disk.Names is [(var id, true)])
+            {
+                var namesVolume = isTop && map.AddressOf(top) != id && all.Any(volume => volume.Uuid == id);
+                if (namesVolume || isSnapshot && disk.Xml.ReadOnly && !SourceLabel.HasTime(disk.Xml))
+                {
+                    yield return editor.Relinked(disk.Xml, top, all);
+                }
+            }
+            else if ((isTop || isSnapshot) && SourceLabel.IsMissing(disk.Xml) && !domain.HasOwnMonitor && disk.Ids.First() == top.Uuid
+                && ExportNameOf(domain, record?.Disks.FirstOrDefault(one => one.Target == disk.Xml.Target), top, map) is { } name)
+            {
+                var element = new XElement(disk.Xml.Element);
+                element.Element("source")!.SetAttributeValue("name", name);
+                yield return element;
+            }
+        }
+    }
+}
