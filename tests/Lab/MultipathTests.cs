@@ -49,4 +49,26 @@ public class MultipathTests(ITestOutputHelper output)
 
         async Task<string> NumberAsync(string disk) => (await host.DoAsync($"cat /sys/block/{disk}/dev")).Trim();
     }
+
+    [Fact]
+    public async Task A_node_exits_while_a_further_LUN_queues_the_read_of_its_label()
+    {
+        await using var run = LabRun.Create();
+        var host = await run.BootAsync(1, run.CreateLun("first", 24L << 30), run.CreateLun("further", 24L << 30));
+        await host.DoAsync($"dmsetup create {Wwid} --uuid mpath-{Wwid} --table "
+            + $"'0 {48 << 20} multipath 1 queue_if_no_path 0 1 1 round-robin 0 1 1 /dev/sdb 1' && dmsetup mknodes");
+        await host.DoAsync($"{LabNode.Program} domain create --lun /dev/sda --io-timeout {LabPool.IoTimeout} --watchdog-timeout 0");
+        var node = new LabNode(host, "/dev/sda");
+        await node.StartAsync($"--device {Map} --messages http");
+        await LabWait.UntilAsync(LabWait.Patience, () => node.Log, async () => await node.StatusAsync() is { Role: "leading" });
+        await host.DoAsync($"{LabNode.Program} domain add-device {Map} --url {node.Url}");
+
+        // The label is read every 3 s.
+        await host.DoAsync($"dmsetup message {Wwid} 0 fail_path /dev/sdb && sleep 7");
+        await node.SignalAsync("TERM");
+
+        await LabWait.UntilAsync(LabWait.Patience, () => $"the node exits: {node.Log}", () => Task.FromResult(node.HasEnded));
+        Assert.Contains("queue_if_no_path", await host.DoAsync($"dmsetup table {Wwid}"), StringComparison.Ordinal);
+        await host.DoAsync($"dmsetup message {Wwid} 0 reinstate_path /dev/sdb");
+    }
 }

@@ -43,6 +43,8 @@ sealed class GuestPath
         Maps ??= DeviceMapper.TryOpen() is { } mapper ? new VolumeMaps(mapper, mapsNew: false, ThisHost.BootClock) : null;
     }
 
+    public bool HasRings => noRings is null;
+
     /// <summary>
     /// Set whenever device-mapper is usable, even with NBD: guests may still have the maps of a previous node process open.
     /// </summary>

@@ -25,6 +25,9 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     /// <summary>Shares this loop's reads of the labels.</summary>
     public DeviceWatch? Devices { get; init; }
 
+    /// <summary>Reads a further device's label without keeping the process from exiting; null if this host cannot do that.</summary>
+    public Func<IDataDevice, Task<PvLabel?>>? ReadDetached { get; init; }
+
     public IEnumerable<WarningReply> Warnings =>
     [
         .. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? [],
@@ -112,7 +115,8 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
             return null;
         }
 
-        Task<PvLabel?> Read() => NewPhysicalVolume.ReadLabelAsync(device).AsTask();
+        Task<PvLabel?> Read() => ReadDetached is not null && domain.Lun.Others.Data(pv.Uuid) is { } further
+            ? ReadDetached(further) : NewPhysicalVolume.ReadLabelAsync(device).AsTask();
     }
 
     WarningReply[] Archive(DomainView view)

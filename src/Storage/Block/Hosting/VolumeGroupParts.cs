@@ -77,7 +77,10 @@ static class VolumeGroupParts
         domain.Devices.HasNoPath = paths.HasNoPath;
         var renewals = new RenewalFile(node.Sockets, domain, identity.HostId, identity.BootId);
         var devices = new DeviceWatch(domain, openAgain, () => membership.Keeper?.LastRenewal) { Renewals = renewals };
-        var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log) { Devices = devices };
+        var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log)
+        {
+            Devices = devices, ReadDetached = dataPath.HasRings ? RingLabels.ReadAsync : null,
+        };
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
