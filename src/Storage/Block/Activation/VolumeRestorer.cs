@@ -8,14 +8,8 @@ sealed class VolumeRestorer(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter, TimeProvider clock,
     ILogger log)
 {
-    /// <summary>A volume is not served because one of its devices is missing.</summary>
-    bool unseen;
-
     /// <summary>The slots of volumes that are yet to be restored. They stay held until the volume is served or given up.</summary>
     readonly HashSet<int> waiting = [];
-
-    /// <summary>The number of visible devices at the last attempt.</summary>
-    int seenBefore;
 
     volatile bool restored;
 
@@ -36,7 +30,6 @@ sealed class VolumeRestorer(
         await active.Changing.WaitAsync();
         try
         {
-            (unseen, seenBefore) = (false, domain.Devices.Seen.Count);
             restored = await RestoreInsideAsync() && waiting.Count == 0;
         }
         finally
@@ -45,11 +38,11 @@ sealed class VolumeRestorer(
         }
     }
 
-    /// <summary>Restores again if the last attempt was incomplete, or if a missing device may have appeared.</summary>
+    /// <summary>Restores again if the last attempt was incomplete, or if a missing device has appeared.</summary>
     /// <returns>Whether an attempt was made.</returns>
     public async Task<bool> RestoreLaterAsync()
     {
-        if (restored && (!unseen || domain.Devices.Seen.Count == seenBefore) || !membership.HasSector)
+        if (restored && maps.AwaitingDevices.All(slot => domain.Devices.MissingOfSlot(slot) is not null) || !membership.HasSector)
         {
             return false;
         }
@@ -62,6 +55,7 @@ sealed class VolumeRestorer(
     {
         // Hold the slots before awaiting anything else: acquiring the host id clears the entries of all slots that are not held.
         var mine = await maps.HoldMarkedAsync(waiting);
+        maps.AwaitingDevices = [];
         GiveUp([.. waiting.Except(mine.Select(entry => entry.Slot))]);
         waiting.UnionWith(mine.Select(entry => entry.Slot));
         if (mine.Count == 0 && exporter.Mapped is not { MapsNew: true })
@@ -102,6 +96,8 @@ sealed class VolumeRestorer(
                 isChecked &= GiveUp(slot, view, volume);
                 continue;
             }
+            // Look before the attempt, because the device may appear directly after it.
+            var lacksDevice = domain.Devices.MissingOfSlot(slot) is not null;
             try
             {
                 if (mode == ActivationMode.ReadWrite && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) != false)
@@ -118,10 +114,10 @@ sealed class VolumeRestorer(
             }
             catch (Exception broken) when (broken is Refusal or IOException or ArgumentException)
             {
-                if (domain.Devices.MissingOfSlot(slot) is not null)
+                if (lacksDevice)
                 {
                     // The entry survives the rejoin, and the guest waits until the device returns.
-                    unseen = true;
+                    maps.AwaitingDevices = [.. maps.AwaitingDevices, slot];
                 }
                 // A volume that cannot be served must not keep the others from being restored.
                 isChecked &= GiveUp(slot, view, volume);

@@ -124,6 +124,9 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
+    /// <summary>The slots whose volumes were not restored for lack of a device. Their entries stay until the next attempt.</summary>
+    public IReadOnlyList<int> AwaitingDevices { get; set; } = [];
+
     /// <summary>Notes that stale entries may exist, so that the next <see cref="ClearLeftBehindAsync"/> checks for them.</summary>
     public void MayHaveLeftBehind() => leftBehind = true;
 
@@ -238,6 +241,11 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
                 notes.Add(
                     $"slot {slot} was left active by an earlier run of this node and stays active: " +
                     $"its volume is stored on {absent}, which this host cannot see");
+                continue;
+            }
+            if (AwaitingDevices.Contains(slot))
+            {
+                leftBehind = true;
                 continue;
             }
             await SetInsideAsync(slot, ActivationMode.Inactive, generation);
