@@ -53,7 +53,11 @@ static class DomainCheck
             var view = await DomainView.ReadAsync(domain, domain.Group);
             foreach (var volume in view.Volumes)
             {
-                var fault = await view.CheckImageAsync(volume);
+                var fault = await FaultOfAsync(() =>
+                {
+                    domain.Devices.RequirePaths(view.Group, volume.Name, "its image cannot be checked");
+                    return view.CheckImageAsync(volume);
+                });
                 var problems = volume.Problems.Select(problem => problem.Text).Append(fault).OfType<string>().ToList();
                 findings.Add(problems.Count == 0
                     ? new(true, "volume", $"{volume.Name} in slot {volume.Tags.Slot}")
@@ -78,11 +82,28 @@ static class DomainCheck
             {
                 continue;
             }
-            var used = (await MetadataReader.ReadAsync([area])).Copies.Where(copy => copy.State is not CopyState.Ignored).ToList();
-            findings.Add(used.Count == 0
-                ? new(true, "device", $"{area.Name}: {pv.SectionName} ({pv.Uuid}), its metadata areas ignored")
-                : new(false, "device", $"{area.Name}: {used[0].Describe()}, but only the areas of the first device are kept up to date: "
-                    + $"pvchange --metadataignore y {Shell.Word(area.Name)}"));
+            var fault = await FaultOfAsync(async () =>
+            {
+                domain.Devices.RequirePath(pv, "it cannot be checked");
+                var used = (await MetadataReader.ReadAsync([area])).Copies.Where(copy => copy.State is not CopyState.Ignored).ToList();
+                return used.Count == 0 ? null : $"{used[0].Describe()}, but only the areas of the first device are kept up to date: "
+                    + $"pvchange --metadataignore y {Shell.Word(area.Name)}";
+            });
+            var text = fault ?? $"{pv.SectionName} ({pv.Uuid}), its metadata areas ignored";
+            findings.Add(new(fault is null, "device", $"{area.Name}: {text}"));
+        }
+    }
+
+    /// <summary>A device that cannot be read must not keep the others from being checked.</summary>
+    static async Task<string?> FaultOfAsync(Func<ValueTask<string?>> check)
+    {
+        try
+        {
+            return await check();
+        }
+        catch (Exception failed) when (failed is IOException or Refusal)
+        {
+            return failed.Message;
         }
     }
 

@@ -35,7 +35,7 @@ sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
     /// <exception cref="Refusal">A read of the device would hang while multipath queues it.</exception>
     public void RequirePath(PhysicalVolume pv, string what)
     {
-        if (HasNoPath(PathOf(pv)))
+        if (HasNoPath(PathOf(pv)) || lun.Others.HasNoPath(PathOf(pv)))
         {
             throw Refusal.Conflict($"{what}: {PathOf(pv)} has no usable path. Repair its paths first.");
         }

@@ -19,4 +19,7 @@ interface IDeviceFinder
 
     /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
     bool IsSame(string typed, string path) => typed == path;
+
+    /// <inheritdoc cref="IOtherDevices.HasNoPath"/>
+    bool HasNoPath(string path) => false;
 }

@@ -33,6 +33,9 @@ public interface IOtherDevices
     /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
     bool IsSame(string typed, string path) => typed == path;
 
+    /// <summary>Whether multipath has no usable path to this device at this moment.</summary>
+    bool HasNoPath(string path) => false;
+
     /// <summary>Registers an open device as this physical volume, unless that is already open.</summary>
     /// <exception cref="Refusal">R7: a previous process on this host may still have writes in flight on the device.</exception>
     void Join(LvmUuid pv, ILun device);

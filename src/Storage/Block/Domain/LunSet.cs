@@ -154,6 +154,8 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     public bool IsSame(string typed, string path) => finder.IsSame(typed, path);
 
+    public bool HasNoPath(string path) => finder.HasNoPath(path);
+
     public void Join(LvmUuid pv, ILun device)
     {
         lock (guard)

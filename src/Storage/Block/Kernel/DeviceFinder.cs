@@ -39,7 +39,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         foreach (var path in candidates.Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
         {
             // A queued read would delay the other candidates, and the end of this process.
-            if (Multipath.Find(path) is { Usable: 0 })
+            if (HasNoPath(path))
             {
                 problem = $"{path} has no usable path";
                 continue;
@@ -107,6 +107,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
 
     public bool IsSame(string typed, string path) => new LunByWwid().PathOf(typed) is var given
         && (given == path || File.Exists(given) && File.Exists(path) && DeviceOpening.IdentityOf(given) == DeviceOpening.IdentityOf(path));
+
+    public bool HasNoPath(string path) => Multipath.Find(path) is { Usable: 0 };
 
     IEnumerable<string> Paths() => given.SelectMany(Expand);
 

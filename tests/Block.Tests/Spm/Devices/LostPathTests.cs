@@ -1,3 +1,4 @@
+using OvirtSpm.Block.Tests.Activation;
 using OvirtSpm.Contracts;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.Storage.Block.Activation;
@@ -51,6 +52,53 @@ public sealed class LostPathTests
         await luns.DiscoverAsync(pool.Group).AsTask().WaitAsync(Hang.Limit);
 
         Assert.Equal("unplugged", luns.Problem(pool.Group.PhysicalVolumes[2].Uuid));
+    }
+
+    [Fact]
+    public async Task The_check_reports_a_LUN_without_a_path_and_its_volumes_and_goes_on()
+    {
+        var pool = await LeadAsync();
+        using var luns = new LunSet(pool.Luns[0].OpenAgain(), new UnsteadyFinder(pool), TimeProvider.System);
+
+        var wrong = (await DomainCheck.RunAsync(luns)).Findings.Where(finding => !finding.Ok).ToList();
+
+        Assert.Equal(3, wrong.Count);
+        Assert.All(wrong, finding => Assert.Contains("has no usable path", $"{finding}"));
+    }
+
+    [Fact]
+    public async Task R11_a_volume_stays_active_if_its_LUN_returns_before_the_restarted_node_has_joined()
+    {
+        var pool = await LeadAsync();
+        await (await pool.JoinAsync()).Activator.ActivateAsync("disk", readOnly: false);
+        var next = await pool.SuccessorAsync();
+        var (first, finder, clock) = (next.Luns[0].OpenAgain(), new UnsteadyFinder(next) { IsUnplugged = true }, new ManualClock());
+        var host = await TestHost.JoinAsync(first, 2, all: new LunSet(first, finder, clock));
+        await host.Activator.Restorer.RestoreAsync();
+        Assert.Empty(host.Activator.Active);
+
+        finder.IsUnplugged = false;
+        clock.Pass(TimeSpan.FromMinutes(1));
+        await host.Domain.DiscoverDevicesAsync();
+
+        Assert.Empty(await host.Maps.AdoptAsync(host.Membership.Generation));
+        Assert.True(await host.Activator.Restorer.RestoreLaterAsync());
+        Assert.Single(host.Activator.Active);
+    }
+
+    /// <summary>Reports that no further LUN has a path.</summary>
+    sealed class UnsteadyFinder(ThreeLuns pool) : IDeviceFinder
+    {
+        readonly ScriptedFinder plugged = new(pool.Luns[1..]);
+
+        public bool IsUnplugged { get; set; }
+
+        public async Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint) =>
+            IsUnplugged ? (null, "unplugged") : await plugged.FindAsync(pv, hint);
+
+        public bool HasNoPath(string path) => true;
+
+        public ILun Open(string path) => throw new NotSupportedException();
     }
 
     /// <summary>No search ends before that for the last LUN has begun.</summary>
