@@ -58,6 +58,7 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
             disk.Append(piece, count);
             progress.Report((double)(total += count) / entry.Length);
         }
+        disk.Flush();
         if ((total, ~crc) != (entry.Length, entry.Crc32))
         {
             throw new InvalidDataException($"'{entry.FullName}' does not match its CRC");

@@ -49,5 +49,18 @@ sealed class SparseFile(string path, string name, long statedBytes) : IDisposabl
         Reader.Grow(length);
     }
 
+    /// <summary>Call this after the last piece. Data whose delayed write has failed would otherwise be read back as zeros.</summary>
+    public void Flush()
+    {
+        try
+        {
+            FileFlush.ToStorage(file, path);
+        }
+        catch (IOException failed)
+        {
+            throw Refusal.Unavailable($"{failed.Message} Nothing was imported. Repair that storage, or set TMPDIR to another directory.");
+        }
+    }
+
     public void Dispose() => file.Dispose();
 }

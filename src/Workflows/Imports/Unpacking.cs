@@ -46,6 +46,7 @@ sealed partial class Unpacking(Stream source, string name, Checksum? checksum, A
             var packing = choose();
             IsCompressed = packing is not null;
             await (packing is null ? FeedAsync(() => target.Append(piece, count), stop) : DecompressAsync(packing, target));
+            target.Flush();
         });
         writing.ContinueWith(reader.End, TaskScheduler.Default);
         return reader.Ended;
