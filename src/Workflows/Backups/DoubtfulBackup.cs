@@ -18,7 +18,8 @@ static class DoubtfulBackup
         {
             if (PortableXml.IsBranchWithoutId(disk)
                 || catalog.All.Any(other => other.Manifest.Image == backup.Manifest.Image && other.Disk != backup.Disk)
-                || GuestArchives.In(catalog).Exists(other => other.Uuid != archive.Uuid && other.BackupsIn(catalog).Contains(backup)))
+                || !disk.ReadOnly && GuestArchives.In(catalog)
+                    .Exists(other => other.Uuid != archive.Uuid && other.BackupsIn(catalog).Contains(backup)))
             {
                 throw Refusal.Conflict(
                     $"{warning}. Nothing was restored. To restore it nevertheless, add '--checkpoint {Shell.Word(archive.Checkpoint)}'.");
@@ -28,14 +29,16 @@ static class DoubtfulBackup
 
     public static bool MayBeOfOtherDisk(BackupManifest backup, DomainDisk disk)
     {
-        var isProven = !PortableXml.IsBranchWithoutId(disk) && backup.Disk == $"{PortableXml.IdOf(disk)}";
+        // A read-only source may be a snapshot, which a definition does not name by its disk's id.
+        var isProven = !PortableXml.IsBranchWithoutId(disk) && backup.Disk == $"{PortableXml.IdOf(disk)}"
+            || disk.ReadOnly && backup.Snapshot == true;
         return !isProven && (PortableXml.AliasOf(disk) ?? "") != PlainText.Xml(backup.Alias ?? "");
     }
 
     static IEnumerable<(DomainDisk Disk, StoredBackup Backup, string Warning)> In(
         StoredArchive archive, DomainXml definition, BackupCatalog catalog) =>
         from entry in archive.Disks
-        join disk in PortableXml.WritableDisks(definition) on entry.Target equals disk.Target
+        join disk in definition.Disks on entry.Target equals disk.Target
         let backup = archive.BackupOf(entry, catalog)
         where backup is not null && MayBeOfOtherDisk(backup.Manifest, disk)
         select (disk, backup,

@@ -23,8 +23,10 @@ public sealed class DoubtfulBackupTests
         Assert.Equal(isDoubtful, DoubtfulBackup.MayBeOfOtherDisk(backup, disk));
     }
 
-    [Fact]
-    public async Task The_backup_of_a_branch_with_another_name_is_restored_only_from_a_chosen_checkpoint()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_backup_of_a_branch_with_another_name_is_restored_only_from_a_chosen_checkpoint(bool readOnly)
     {
         await using var world = await BackupWorld.StartAsync();
         await world.AddGuestAsync("vm", 0);
@@ -34,6 +36,7 @@ public sealed class DoubtfulBackupTests
         var source = archive.Definition.Disks[0].Element.Element("source")!;
         source.SetAttributeValue("alias", "trial");
         source.SetAttributeValue("branch", "yes");
+        source.AddAfterSelf(readOnly ? new XElement("readonly") : null);
         GuestArchives.Write(stored.Folder, archive);
         var command = new TestCommand(world.Nodes);
 
