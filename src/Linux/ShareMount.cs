@@ -19,6 +19,9 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     /// <summary>NFS has a request that copies a range on the server since version 4.2.</summary>
     public bool ServerCopies => IsNfs && Options.Contains("vers=4.2");
 
+    /// <summary>NFS has a request for that since version 4.2, too.</summary>
+    public bool CanPunchHoles => !IsNfs || ServerCopies;
+
     /// <summary>oVirt's storage type for a domain on this mount.</summary>
     /// <param name="oneHost">No other host will use the domain, regardless of the file system.</param>
     public string TypeFor(bool oneHost) => oneHost || Local.Contains(FileSystem) ? "LOCALFS" : IsNfs ? "NFS" : "POSIXFS";

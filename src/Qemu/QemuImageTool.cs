@@ -74,8 +74,9 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     public Task<long> UnionEndAsync(ImageLayer upper, ImageLayer lower, long capacityBytes, CancellationToken stop) =>
         MeasureMergeAsync(upper, lower, async () => await Qcow2Union.EndAsync(Image(upper), Image(lower), capacityBytes));
 
-    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop) => MeasureMergeAsync(upper, raw, async () =>
-        await RawGrowth.MeasureAsync(Image(upper), Image(raw), await space.RunsAsync(raw.Volume, raw.SizeBytes) ?? [], raw.IsSparse, stop));
+    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, long allocatedBytes, CancellationToken stop) =>
+        MeasureMergeAsync(upper, raw, async () => await RawGrowth.MeasureAsync(
+            Image(upper), Image(raw), await space.RunsAsync(raw.Volume, raw.SizeBytes) ?? [], allocatedBytes, raw.PunchesHoles, stop));
 
     async Task<long> MeasureMergeAsync(ImageLayer upper, ImageLayer lower, Func<Task<long>> measure)
     {

@@ -176,7 +176,7 @@ sealed class StorageDaemon : IAsyncDisposable
     static IEnumerable<string> Nodes(ServedLayers layers, IReadOnlyList<ImageLayer> chain, ImageLayer layer, bool writable)
     {
         var below = chain.SkipWhile(other => other != layer).Skip(1).FirstOrDefault();
-        var access = (writable ? "" : ",read-only=on") + (writable && layer.IsSparse ? ",discard=unmap" : "");
+        var access = (writable ? "" : ",read-only=on") + (writable && layer.PunchesHoles ? ",discard=unmap" : "");
         yield return "--blockdev";
         yield return $"driver=nbd,node-name={NodeName(chain, layer)}f,server.type=unix,server.path={layers.SocketOf(layer)},export={layer.Volume}{access}";
         yield return "--blockdev";

@@ -46,7 +46,8 @@ sealed class CellImages(ILun lun) : IImageTool
     public Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop) => Task.FromResult(4096L);
 
     /// <summary>More than the lower one has: room has to be made.</summary>
-    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop) => Task.FromResult(100L << 20);
+    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, long allocatedBytes, CancellationToken stop) =>
+        Task.FromResult(100L << 20);
 
     public Task<long> DataBytesAsync(ImageLayer image) => Task.FromResult(100L << 20);
 

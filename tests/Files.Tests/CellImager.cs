@@ -33,7 +33,8 @@ sealed class CellImager(IExtentSpace space) : IVolumeImager, IImageTool
 
     public Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop) => Task.FromResult((long)Block);
 
-    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop) => Task.FromResult((long)Block);
+    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, long allocatedBytes, CancellationToken stop) =>
+        Task.FromResult((long)Block);
 
     public Task<long> DataBytesAsync(ImageLayer image) => Task.FromResult((long)Block);
 

@@ -22,6 +22,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
 
     public string? WhyNotShared { get; init; } = inner.WhyNotShared;
 
+    public bool CanPunchHoles => inner.CanPunchHoles;
+
     public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => Look(() => inner.ListAsync(folder, texts));
 
     public Task<ImageEntry?> StatAsync(string path) => Look(() => inner.StatAsync(path));

@@ -18,17 +18,19 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
         var space = await host.Volumes.SpaceAsync();
         // Be stricter than the check for the subsequent pull, whose estimate includes the qcow2 tables.
         var extra = SlackBytes(space) + disk.Image.SizeBytes / 4096 + (1 << 20);
-        await RequireAsync(space, disk.Top, extra, () => DataBytesAsync(disk.Top), "compacted");
+        await RequireAsync(space, disk.Top.AllocatedBytes, extra, () => DataBytesAsync(disk.Top), "compacted");
     }
 
     public Task RequireMoveAsync(PoolSpace target) => RequireAsync(
-        target, disk.Top, SnapshotList.WithoutTemplate(disk.Volumes).Skip(1).Sum(snapshot => snapshot.AllocatedBytes),
+        target, disk.Top.AllocatedBytes, SnapshotList.WithoutTemplate(disk.Volumes).Skip(1).Sum(snapshot => snapshot.AllocatedBytes),
         () => DataBytesAsync(disk.Top), "moved");
 
     public async Task RequireMergeAsync(VolumeInfo source, VolumeInfo target, bool pulls)
     {
         var space = await host.Volumes.SpaceAsync();
-        await RequireAsync(space, source, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target), "merged");
+        // The overlay's zeros can fill a raw file too.
+        var mostBytes = target.Slot!.Format == VolumeFormat.Raw ? source.Slot!.CapacityBytes : source.AllocatedBytes;
+        await RequireAsync(space, mostBytes, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target), "merged");
     }
 
     /// <summary>For a backup that copies these disks whole. Their layers may overlap, so only the largest of each is certain.</summary>
@@ -59,8 +61,8 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
         }
     }
 
-    Task RequireAsync(PoolSpace space, VolumeInfo source, long extraBytes, Func<Task<long>> measure, string verb) =>
-        MaintenanceSpace.RequireAsync(space, source.AllocatedBytes + extraBytes, async () =>
+    Task RequireAsync(PoolSpace space, long mostBytes, long extraBytes, Func<Task<long>> measure, string verb) =>
+        MaintenanceSpace.RequireAsync(space, mostBytes + extraBytes, async () =>
         {
             try
             {
@@ -90,8 +92,13 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
 
     async Task<long> GrowthAsync(VolumeInfo source, VolumeInfo target)
     {
-        // With a raw volume, the overlap is unknown: this is the least that is needed.
-        if (source.Slot!.Format == VolumeFormat.Raw || target.Slot!.Format == VolumeFormat.Raw)
+        if (target.Slot!.Format == VolumeFormat.Raw)
+        {
+            // QEMU writes the zeros of any layer but the top as data.
+            return await host.Volumes.RawGrowthAsync(source, target, mayPunch: source.Uuid == disk.Top.Uuid, host.Ending);
+        }
+        // For a pull from a raw volume, the overlap is unknown: this is the least that is needed.
+        if (source.Slot!.Format == VolumeFormat.Raw)
         {
             return await DataBytesAsync(source) - target.AllocatedBytes;
         }

@@ -21,6 +21,10 @@ interface ILiveVolumes
     /// <summary>Opens an active volume for reading. Writes that QEMU has not flushed may be missing.</summary>
     IImageFile OpenImage(Guid volume);
 
+    /// <summary>The space that QEMU's commit into an active raw volume takes. On a LUN, such a volume is fully allocated.</summary>
+    /// <param name="mayPunch">QEMU does not write the overlay's zeros as data.</param>
+    Task<long> RawGrowthAsync(VolumeInfo overlay, VolumeInfo raw, bool mayPunch, CancellationToken stop) => Task.FromResult(0L);
+
     /// <summary>Reads all volumes of the pool from the storage.</summary>
     Task<IReadOnlyList<VolumeInfo>> ReadAsync();
 

@@ -115,7 +115,11 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
             .Where(host => membership.Keeper?.Hosts.Find(host)?.State is null or HostState.Live or HostState.Unknown or HostState.Unreadable),
     ];
 
-    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume) with { Path = term.Volumes.File(volume.Uuid)?.Path };
+    public override ImageLayer Layer(VolumeInfo volume) => LayerOf(volume) with
+    {
+        Path = term.Volumes.File(volume.Uuid)?.Path,
+        PunchesHoles = volume.Slot is { Format: VolumeFormat.Raw, Allocation: VolumeAllocation.Sparse } && term.Share.CanPunchHoles,
+    };
 
     public override async Task<string?> VersionAsync(IReadOnlyList<VolumeInfo> chain)
     {
@@ -128,10 +132,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid metadata.");
         // A merge may grow a qcow2 parent beyond its own capacity. The real limit was set when the file was opened.
         var bytes = slot.Format == VolumeFormat.Raw ? slot.CapacityBytes : CowSizes.LargestCapacityBytes;
-        return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent)
-        {
-            IsSparse = slot is { Format: VolumeFormat.Raw, Allocation: VolumeAllocation.Sparse },
-        };
+        return new ImageLayer(volume.Name, slot.Format, bytes, [FileSpace.Whole(volume.Name, bytes)], slot.HasParent);
     }
 
     protected override async Task<string?> TruncationAsync(VolumeInfo volume) =>

@@ -79,6 +79,9 @@ interface IShare : IDisposable
     /// </summary>
     string? WhyNotShared { get; }
 
+    /// <summary>Whether a range can be zeroed without allocating it.</summary>
+    bool CanPunchHoles { get; }
+
     /// <summary>Opens a file of leases or records.</summary>
     IControlDevice OpenRecords(string path, bool readOnly, int sectorSize);
 

@@ -40,7 +40,7 @@ interface IImageTool
     Task<long> DataBytesAsync(ImageLayer image);
 
     /// <summary>Computes how much a raw file's allocation grows when the upper layer is merged into it.</summary>
-    Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop);
+    Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, long allocatedBytes, CancellationToken stop);
 
     /// <summary>Commits the data of the first layer into the second. Safe to repeat after an interruption.</summary>
     Task CommitAsync(IReadOnlyList<ImageLayer> chain, Func<bool> mayWrite, IProgress<double> progress, CancellationToken stop);

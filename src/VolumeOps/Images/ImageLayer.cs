@@ -15,7 +15,7 @@ sealed record ImageLayer(string Volume, VolumeFormat Format, long SizeBytes, IRe
     public bool IsBlank { get; init; }
 
     /// <summary>For a raw file that is not preallocated: a merge punches holes where the guest has trimmed.</summary>
-    public bool IsSparse { get; init; }
+    public bool PunchesHoles { get; init; }
 
     /// <summary>For a clone in a file: it may share blocks with the files of its source.</summary>
     public bool MayShare { get; init; }

@@ -267,8 +267,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
             if (holeBytes > 0 && work.Layer(below) is { Path: not null } file)
             {
                 await MaintenanceSpace.RequireAsync(await work.SpaceAsync(), holeBytes,
-                    async () => Math.Min(holeBytes, await tool.RawGrowthAsync(work.Layer(top), file, stop)),
-                    $"volume {top.Name} was not merged");
+                    () => tool.RawGrowthAsync(work.Layer(top), file, below.AllocatedBytes, stop), $"volume {top.Name} was not merged");
             }
             return capacity > below.Slot.CapacityBytes ? await work.GrowRawAsync(below, capacity) : below;
         }

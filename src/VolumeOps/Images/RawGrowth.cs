@@ -11,16 +11,23 @@ static class RawGrowth
     const int BlockBytes = 4096, ReadBytes = 4 << 20;
 
     /// <param name="runs">The raw file's data and holes, as its file system reports them.</param>
-    /// <param name="isSparse">The merge may punch holes instead of writing zeros.</param>
+    /// <param name="allocatedBytes">The raw file's allocation. Preallocated ranges are reported as holes, but need no space.</param>
+    /// <param name="punchesHoles">The merge does not write the overlay's zeros.</param>
     /// <exception cref="Qcow2Refused"/>
     public static async Task<long> MeasureAsync(
-        IImageArea overlay, IImageArea raw, IReadOnlyList<DiskRun> runs, bool isSparse, CancellationToken stop)
+        IImageArea overlay, IImageArea raw, IReadOnlyList<DiskRun> runs, long allocatedBytes, bool punchesHoles, CancellationToken stop)
     {
-        // NFS before 4.2 neither reports holes nor punches them, so every block of zeros counts as a hole there.
-        var knowsHoles = runs.Any(run => run.Zero);
-        var written = await WrittenAsync(overlay, writesZeros: !(knowsHoles && isSparse));
-        var overwritten = knowsHoles ? Overlap(written, runs.Where(run => !run.Zero)) : await NonzeroBytesAsync(written, raw, stop);
-        return written.Sum(run => run.Length) - overwritten;
+        var written = await WrittenAsync(overlay, writesZeros: !punchesHoles);
+        var within = Overlap(written, [new(0, raw.SizeBytes, Zero: false)]);
+        var beyond = written.Sum(run => run.Length) - within;
+        if (allocatedBytes >= raw.SizeBytes)
+        {
+            return beyond;
+        }
+        // If the file system reports no holes, as NFS before 4.2 does, every block of zeros counts as one.
+        var overwritten = runs.Any(run => run.Zero)
+            ? Overlap(written, runs.Where(run => !run.Zero)) : await NonzeroBytesAsync(written, raw, stop);
+        return beyond + Math.Min(within - overwritten, raw.SizeBytes - allocatedBytes);
     }
 
     static async Task<List<DiskRun>> WrittenAsync(IImageArea overlay, bool writesZeros)

@@ -26,7 +26,8 @@ internal sealed class SimImageTool(PoolWorld world) : IImageTool
     public Task<long> EndOffsetAsync(ImageLayer image, CancellationToken stop) =>
         throw new NotSupportedException();
 
-    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, CancellationToken stop) => throw new NotSupportedException();
+    public Task<long> RawGrowthAsync(ImageLayer upper, ImageLayer raw, long allocatedBytes, CancellationToken stop) =>
+        throw new NotSupportedException();
 
     public Task<long> DataBytesAsync(ImageLayer image) =>
         throw new NotSupportedException();

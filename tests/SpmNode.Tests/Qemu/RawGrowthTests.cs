@@ -11,10 +11,12 @@ public sealed class RawGrowthTests
 
     /// <remarks>Of the overlay's data, 2 MiB are over holes and 1 MiB is beyond the file. Of its zeros, 3 MiB are over holes.</remarks>
     [Theory]
-    [InlineData(true, true, 3)]
-    [InlineData(true, false, 6)]
-    [InlineData(false, true, 6)]
-    public async Task Only_the_holes_that_a_merge_writes_to_need_space(bool reportsHoles, bool isSparse, long growthMib)
+    [InlineData(true, true, 7, 3)]
+    [InlineData(true, false, 7, 6)]
+    [InlineData(false, false, 7, 6)]
+    [InlineData(false, true, 7, 3)]
+    [InlineData(true, false, 16, 1)]
+    public async Task Only_the_holes_that_a_merge_writes_to_need_space(bool reportsHoles, bool punches, long allocatedMib, long growthMib)
     {
         Tool.Needs("qemu-img");
         using var scratch = new ScratchFile(0);
@@ -27,6 +29,6 @@ public sealed class RawGrowthTests
         using var raw = ImageFile.Open(lower);
         var runs = DiskRuns.Around([reportsHoles ? (2 * MiB, 7 * MiB) : (0, 16 * MiB)], 16 * MiB);
 
-        Assert.Equal(growthMib * MiB, await RawGrowth.MeasureAsync(top, raw, runs, isSparse, CancellationToken.None));
+        Assert.Equal(growthMib * MiB, await RawGrowth.MeasureAsync(top, raw, runs, allocatedMib * MiB, punches, CancellationToken.None));
     }
 }

@@ -22,11 +22,15 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
     public async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(
         await domain.Share.SpaceAsync(), (await FileStorage.SettingsAsync(domain.Share))?.Space ?? SpaceTags.Parse([]), promisedBytes: 0);
 
-    public IImageFile OpenImage(Guid volume)
+    public IImageFile OpenImage(Guid volume) => ImageOf(OpenFile(volume));
+
+    public async Task<long> RawGrowthAsync(VolumeInfo overlay, VolumeInfo raw, bool mayPunch, CancellationToken stop)
     {
-        var active = activator.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
-        var file = domain.Share.OpenFile(active.File.Path, readOnly: true, domain.SectorSize, 0);
-        return new VolumeImage(new SegmentTable([new VolumeSegment(file.Data, 0, file.Data.SizeBytes)], 0, 0), file);
+        using var upper = OpenImage(overlay.Uuid);
+        var file = OpenFile(raw.Uuid);
+        using var lower = ImageOf(file);
+        var runs = DiskRuns.Around(await file.DataAsync(), lower.SizeBytes);
+        return await RawGrowth.MeasureAsync(upper, lower, runs, raw.AllocatedBytes, mayPunch && domain.Share.CanPunchHoles, stop);
     }
 
     public Guid? At(string path) => activator.FindByPath(path)?.Volume;
@@ -64,5 +68,13 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
         var path = $"{domain.Path}/images/{volume.Slot!.Image}/{volume.Name}";
         using var image = ImageFile.Open(path);
         return volume.Slot.Format == VolumeFormat.Cow && await Qcow2Map.IsBlankAsync(image) ? null : $"{File.GetLastWriteTimeUtc(path):O}";
+    }
+
+    static VolumeImage ImageOf(IOpenFile file) => new(new SegmentTable([new VolumeSegment(file.Data, 0, file.Data.SizeBytes)], 0, 0), file);
+
+    IOpenFile OpenFile(Guid volume)
+    {
+        var active = activator.Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
+        return domain.Share.OpenFile(active.File.Path, readOnly: true, domain.SectorSize, 0);
     }
 }

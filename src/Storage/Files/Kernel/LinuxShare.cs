@@ -34,6 +34,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public string? WhyNotShared => ShareMount.Of(Path).WhyNotShared();
 
+    public bool CanPunchHoles => ShareMount.Of(Path).CanPunchHoles;
+
     public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => threads.RunAsync<IReadOnlyList<ImageEntry>?>(() =>
     {
         if (StatusOf(At(folder)) is not { } status || (status.Mode & Libc.S_IFMT) != Libc.S_IFDIR)
