@@ -60,7 +60,7 @@ sealed class DefinitionUpkeep(
         foreach (var guest in guests)
         {
             await PublishAsync(guest, all);
-            await TryAsync(guest, Completing, () => RecordDiskIdsAsync(guest));
+            await TryAsync(guest, Completing, () => RecordDiskIdsAsync(guest, all));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         await doubles.RecheckAsync(DiskMap.Of(all));
@@ -71,9 +71,9 @@ sealed class DefinitionUpkeep(
     }
 
     /// <summary>Completes a record of version 1.1.0. The guest is the same, so its revision stays.</summary>
-    async Task RecordDiskIdsAsync(RegisteredGuest guest)
+    async Task RecordDiskIdsAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo> all)
     {
-        if (guest.Record is not { IsMoving: false } || await sources.TryAddIdsAsync(guest.Definition) is not { } completed)
+        if (guest.Record is not { IsMoving: false } || await sources.TryAddIdsAsync(guest.Definition, all) is not { } completed)
         {
             return;
         }

@@ -26,16 +26,15 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
-    /// <summary>Adds what a record of version 1.1.0 lacks: the id of a disk that it names by its alias, and a snapshot's time.</summary>
+    /// <summary>Adds what a record of 1.1.0 lacks: the id of a disk that it names by alias or top volume, and a snapshot's time.</summary>
     /// <returns>Null if there is no such disk.</returns>
-    public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable)
+    public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable, IReadOnlyList<VolumeInfo>? all = null)
     {
-        static bool IsIncomplete(DomainDisk disk) => PortableXml.IsBranchWithoutId(disk)
-            || disk.ReadOnly && !SourceLabel.HasTime(disk) && PortableXml.AliasOf(disk)?.Contains('@', StringComparison.Ordinal) == true;
-
-        var targets = portable.Disks.Where(IsIncomplete).Select(disk => disk.Target).ToList();
-        var found = targets is [] ? [] : await ResolveAsync(portable);
-        targets.RemoveAll(target => !found.TryGetValue(target, out var one) || IsIncomplete(new(XElement.Parse(one.Source.Portable))));
+        var doubtful = portable.Disks.Where(disk => PortableXml.IsBranchWithoutId(disk)
+            || disk.ReadOnly && PortableXml.ImageOf(disk) is not null && !SourceLabel.HasTime(disk)).ToList();
+        var found = doubtful is [] ? [] : await ResolveAsync(portable, all);
+        var targets = doubtful.FindAll(disk => found.TryGetValue(disk.Target, out var one) && Completes(one.Source, disk))
+            .ConvertAll(disk => disk.Target);
         return targets is [] ? null : PortableXml.Edit(portable, copy =>
         {
             foreach (var disk in copy.Disks.Where(disk => targets.Contains(disk.Target)))
@@ -157,6 +156,13 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var confirmed = stored.Disks.Where(disk => asDisks.TryGetValue(disk.Target, out var one)
             && PortableXml.IdOf(new DomainDisk(XElement.Parse(one.Source.Portable))) == PortableXml.IdOf(disk));
         return Labelled(disk => confirmed.Any(one => one.ReadOnly && one.Target == disk.Target));
+    }
+
+    static bool Completes(DiskSourceReply source, DomainDisk recorded)
+    {
+        var (current, id) = (new DomainDisk(XElement.Parse(source.Portable)), PortableXml.IdOf(recorded));
+        return PortableXml.IsBranchWithoutId(recorded) || SourceLabel.HasTime(current)
+            || $"{id}" == source.Volume && id != PortableXml.IdOf(current);
     }
 
     /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>

@@ -246,6 +246,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         element.Add(fresh.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "readonly"));
         element.Element("source")!.Add(old.Element.Descendants("seclabel").DistinctBy(label => (string?)label.Attribute("model")));
         element.Element("source")!.Add(ContentOptionsOf(old));
+        if ((string?)old.Element.Attribute("type") == (string?)fresh.Attribute("type"))
+        {
+            element.Element("source")!.Add(old.Element.Elements("source").Attributes("startupPolicy"));
+        }
         if (element.Element("driver") is not { } driver)
         {
             element.Add(driver = new XElement("driver"));

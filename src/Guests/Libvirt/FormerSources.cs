@@ -26,21 +26,35 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
         }
         var all = await host.Volumes.ReadAsync();
         var map = DiskMap.Of(all);
+        Refusal? failure = null;
         foreach (var domain in definitions)
         {
-            var needsRecord = PortableXml.RevisionOf(domain) is not null && domain.Disks.Any(SourceLabel.IsMissing);
-            var record = needsRecord ? await registered.FindRecordAsync(domain.Uuid, all) : null;
-            if (!CorrectionsOf(domain, record, all, map).Any())
+            try
             {
-                continue;
+                await CorrectAsync(domain, all, map);
             }
-            var stored = await Virsh.DefinitionAsync(domain.Uuid);
-            foreach (var element in CorrectionsOf(stored, record, all, map))
+            catch (Refusal refused)
             {
-                await DomainEditor.StoreAsync(stored, element);
+                // One guest must not keep the others from being corrected.
+                failure = refused;
             }
         }
-        examined = modified;
+        examined = failure is null ? modified : throw failure;
+    }
+
+    async Task CorrectAsync(DomainXml domain, IReadOnlyList<VolumeInfo> all, DiskMap map)
+    {
+        var needsRecord = PortableXml.RevisionOf(domain) is not null && domain.Disks.Any(SourceLabel.IsMissing);
+        var record = needsRecord ? await registered.FindRecordAsync(domain.Uuid, all) : null;
+        if (!CorrectionsOf(domain, record, all, map).Any())
+        {
+            return;
+        }
+        var stored = await Virsh.DefinitionAsync(domain.Uuid);
+        foreach (var element in CorrectionsOf(stored, record, all, map))
+        {
+            await DomainEditor.StoreAsync(stored, element);
+        }
     }
 
     /// <summary>Only a registered guest's record shows whether a snapshot was still the disk when it was attached.</summary>
@@ -64,7 +78,7 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
                 continue;
             }
             var (isTop, isSnapshot) = (map.PartOf(top) == DiskPart.Top, top.Slot?.TakenAt() is not null);
-            if (disk.Names is [(var id, true)])
+            if (disk.Names is [(var id, true), ..])
             {
                 var namesVolume = isTop && map.AddressOf(top) != id && all.Any(volume => volume.Uuid == id);
                 if (namesVolume || isSnapshot && disk.Xml.ReadOnly && !SourceLabel.HasTime(disk.Xml))
