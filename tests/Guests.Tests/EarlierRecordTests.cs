@@ -47,16 +47,17 @@ public sealed class EarlierRecordTests
     }
 
     [Fact]
-    public void A_node_records_the_time_of_a_snapshot_that_a_guest_reads()
+    public void A_node_records_the_time_of_a_snapshot_and_the_id_of_a_disk_that_a_guest_reads()
     {
         using var site = new GuestSite();
         var snapshot = $"{Guid.NewGuid()}";
-        site.World.Await(site.World.Spm.CallAsync(async node =>
+        var top = site.World.Await(site.World.Spm.CallAsync(async node =>
         {
             await node.AskAsync(new CreateVolumeRequest(snapshot, $"{Guid.NewGuid()}", 1 << 20, "cow", "logs"));
             return await node.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "logs" });
         }));
-        var reader = GuestSite.DiskXml("vdb", snapshot).Replace("<source ", "<readonly/><source alias='logs@monday' ");
+        var reader = GuestSite.DiskXml("vdb", snapshot).Replace("<source ", "<readonly/><source alias='logs@monday' ")
+            + GuestSite.DiskXml("vdc", top.Volume).Replace("<source ", "<readonly/><source ");
         var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("</devices>", $"{reader}</devices>");
         var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
         site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
@@ -65,6 +66,7 @@ public sealed class EarlierRecordTests
         site.Wait(35);
 
         Assert.Contains("logs@monday@@", site.Stored()!.Xml);
+        Assert.Equal(top.Image, $"{PortableXml.IdOf(DomainXml.Parse(site.Stored()!.Xml).Disks[2])}");
     }
 
     [Fact]
@@ -139,7 +141,7 @@ public sealed class EarlierRecordTests
 
         var converted = site.World.Await(host.CallAsync(async _ =>
         {
-            await new SavedGuests(host.Attachments!.Host, host.SavedFolder).ConvertEarlierRecordsAsync();
+            await new SavedGuests(host.Attachments!.Host, host.SavedFolder).ConvertEarlierRecordsAsync((_, _) => []);
             return File.ReadAllText(file);
         }));
 

@@ -13,9 +13,12 @@ static class LibvirtFiles
     public static List<(DomainXml Domain, string State)> Read(string root) =>
     [
         .. In($"{root}/etc/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Defined)),
-        .. In($"{root}/var/lib/libvirt/qemu/save", "*.save").Select(domain => (domain, GuestUserReply.Saved)),
+        .. Saved(root).Select(domain => (domain, GuestUserReply.Saved)),
         .. In($"{root}/run/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Running)),
     ];
+
+    /// <summary>The domains that have a managed save.</summary>
+    public static List<DomainXml> Saved(string root) => In($"{root}/var/lib/libvirt/qemu/save", "*.save");
 
     /// <summary>Skips the files that contain no domain.</summary>
     public static List<DomainXml> In(string folder, string pattern)

@@ -22,8 +22,32 @@ sealed partial class LibvirtGuests
             ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
                 + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToList();
         var resumed = writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared);
-        await saved.RequireUnchangedAsync(domain, resumed, all);
-        return [.. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}")];
+        var readOnly = ReadOnlyOf(found, all);
+        await saved.RequireUnchangedAsync(domain, resumed, readOnly.Select(one => one.Top), all);
+        return
+        [
+            .. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}"),
+            .. from one in readOnly
+               where one.Disk.Above == 0 && (poolDisks.IsLinked(one.Disk) || SourceLabel.FollowsDisk(one.Disk.Xml))
+               where SnapshotList.ChainOf(one.Top, all).Count() > one.Disk.Names.Count
+               select $"{editor.Relinked(one.Disk.Xml, one.Top, all)}",
+        ];
+    }
+
+    /// <summary>The read-only disks that exist and can change, which templates cannot.</summary>
+    static List<(PoolDisk Disk, VolumeInfo Top)> ReadOnlyOf(IEnumerable<PoolDisk> found, IReadOnlyList<VolumeInfo> all) =>
+    [
+        .. from disk in found
+           let top = disk.Xml.ReadOnly ? DomainDisks.TopOf(disk, all) : null
+           where top is { Slot.Role: not VolumeRole.Shared }
+           select (disk, top),
+    ];
+
+    Task ConvertEarlierSavesAsync()
+    {
+        var saves = new Lazy<List<DomainXml>>(() => Environment.IsPrivilegedProcess ? LibvirtFiles.Saved("") : []);
+        return saved.ConvertEarlierRecordsAsync((guest, all) =>
+            ReadOnlyOf(saves.Value.Where(domain => domain.Uuid == guest).SelectMany(poolDisks.Of), all).Select(one => one.Top));
     }
 
     /// <returns>The step that a registered guest needs next.</returns>

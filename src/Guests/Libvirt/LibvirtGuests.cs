@@ -206,7 +206,7 @@ sealed partial class LibvirtGuests(
             }
             if (!hasConvertedSaves)
             {
-                await saved.ConvertEarlierRecordsAsync();
+                await ConvertEarlierSavesAsync();
                 hasConvertedSaves = true;
             }
             if (Environment.IsPrivilegedProcess)

@@ -55,7 +55,8 @@ sealed class SavedGuests(LiveHost host, string folder)
             // Only a start that has failed needs the entries of the run before it.
             disks = run.IsMarked ? [] : disks;
             var earlier = run.IsMarked ? null : run.Earlier;
-            foreach (var disk in attachments.Where(one => one.State == AttachmentState.Writer).Select(one => one.Disk))
+            var used = attachments.Where(one => one.State is AttachmentState.Writer or AttachmentState.Reader);
+            foreach (var disk in used.Select(one => one.Disk))
             {
                 disks = map.FindAddress(disk) is { } top ? disks.SetItem(map.AddressOf(top), await ContentOfAsync(top, all)) : disks;
             }
@@ -68,15 +69,17 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
+    /// <param name="readOnly">Those of its other disks.</param>
     /// <exception cref="Refusal">A disk may have changed since the save.</exception>
-    public async Task RequireUnchangedAsync(DomainXml saved, IEnumerable<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    public async Task RequireUnchangedAsync(
+        DomainXml saved, IEnumerable<VolumeInfo> tops, IEnumerable<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
     {
         var waiver = Path.Combine(folder, $"{saved.Uuid}.unchanged");
         if (File.Exists(waiver))
         {
             File.Delete(waiver);
         }
-        else if (await FindChangeAsync(saved, [.. tops], all) is { } change)
+        else if (await FindChangeAsync(saved, [.. tops], [.. readOnly], all) is { } change)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
@@ -103,7 +106,8 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     /// <summary>Rewrites the records of 1.1.0 before a merge or a deletion can hide which of their entries are outdated.</summary>
-    public async Task ConvertEarlierRecordsAsync()
+    /// <param name="readOnlyOf">Finds a saved guest's read-only disks, which that version did not record.</param>
+    public async Task ConvertEarlierRecordsAsync(Func<Guid, IReadOnlyList<VolumeInfo>, IEnumerable<VolumeInfo>> readOnlyOf)
     {
         IReadOnlyList<VolumeInfo>? all = null;
         foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*.json") : [])
@@ -117,6 +121,13 @@ sealed class SavedGuests(LiveHost host, string folder)
             try
             {
                 var converted = await ConvertAsync(run, all);
+                foreach (var source in readOnlyOf(domain, all))
+                {
+                    if (DiskMap.Of(all).AddressOf(source) is var id && !converted.Disks.ContainsKey(id))
+                    {
+                        converted = converted with { Disks = converted.Disks.Add(id, await ContentOfAsync(source, all)) };
+                    }
+                }
                 Update(domain, now => now?.Id == run.Id ? converted : now);
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
@@ -143,7 +154,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         return run with { Disks = disks, Earlier = save.MissingFrom(all) };
     }
 
-    async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, List<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
         if (run is not { HasEnded: true })
@@ -155,7 +166,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return await FindChangedAsync(run, tops, all) is { } top
+        return (await FindChangedAsync(run, tops, all) ?? await FindChangedSourceAsync(run, readOnly, all)) is { } top
             ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
     }
 
@@ -168,6 +179,21 @@ sealed class SavedGuests(LiveHost host, string folder)
             if (recorded.GetValueOrDefault(map.AddressOf(top)) != await ContentOfAsync(top, all))
             {
                 return top;
+            }
+        }
+        return null;
+    }
+
+    /// <summary>A read-only disk may have no entry. That of a snapshot stays under its UUID when a merge makes it the disk.</summary>
+    async Task<VolumeInfo?> FindChangedSourceAsync(Run run, List<VolumeInfo> sources, IReadOnlyList<VolumeInfo> all)
+    {
+        var map = DiskMap.Of(all);
+        foreach (var source in sources)
+        {
+            var recorded = run.Disks.GetValueOrDefault(map.AddressOf(source)) ?? run.Disks.GetValueOrDefault(source.Uuid);
+            if (recorded is not null && recorded != await ContentOfAsync(source, all))
+            {
+                return source;
             }
         }
         return null;

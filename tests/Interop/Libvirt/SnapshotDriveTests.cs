@@ -83,6 +83,24 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync("virsh start vm; virsh destroy vm");
     }
 
+    [Theory]
+    [InlineData("block")]
+    [InlineData("file")]
+    public async Task G7_a_saved_guest_resumes_after_a_snapshot_of_its_read_only_disk_but_not_after_a_change(string kind)
+    {
+        await using var pool = await LibvirtPool.StartAsync(kind);
+        await pool.A.DoAsync($"""
+            spm disk create maps 16M; {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm maps --read-only; virsh start vm; virsh managedsave vm
+            """);
+
+        var state = await pool.A.DoAsync("spm disk snapshot maps monday; virsh start vm; virsh domstate vm --reason");
+        Assert.Contains("running (restored)", state);
+
+        await pool.A.DoAsync("virsh managedsave vm; spm disk resize maps 32M");
+        await pool.A.RefusedAsync("virsh start vm", "virsh start vm --force-boot");
+    }
+
     [Fact]
     public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
     {
