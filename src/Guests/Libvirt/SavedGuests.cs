@@ -60,7 +60,8 @@ sealed class SavedGuests(LiveHost host, string folder)
             {
                 disks = map.FindAddress(disk) is { } top ? disks.SetItem(map.AddressOf(top), await ContentOfAsync(top, all)) : disks;
             }
-            Update(domain, now => now?.Id == run.Id ? now with { Disks = disks, Earlier = earlier, HasEnded = true, HasDiskIds = true } : now);
+            Update(domain, now => now?.Id == run.Id
+                ? now with { Disks = disks, Earlier = earlier, HasEnded = true, HasDiskIds = true } : now);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
         {

@@ -76,6 +76,22 @@ public sealed class LiveReserveTests
     }
 
     [Fact]
+    public async Task A_merge_into_the_holes_of_a_raw_file_is_refused_if_it_does_not_fit()
+    {
+        using var small = await SmallFileSystem.MountAsync(1L << 30);
+        await using var pool = await StartAsync(small, "raw");
+        await pool.Guest.StartAsync(pool.Host);
+        await pool.Guest.IoAsync("write -q -P 7 80M 72M");
+        await pool.RunAsync(new GuestWork.Snapshot("kept"));
+        await pool.Guest.IoAsync("write -q -P 7 152M 64M");
+        await pool.SpmAsync($"domain set --reserve {await FreeMibAsync(pool) - 40}M");
+
+        await pool.RefusedAsync("snapshot delete db kept", "are needed");
+
+        Assert.Equal([("kept", "ready")], (await pool.SnapshotsAsync()).Select(snapshot => (snapshot.Name, snapshot.State)));
+    }
+
+    [Fact]
     public async Task A_backup_is_aborted_at_the_reserve_and_its_guest_is_not_paused()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");
@@ -138,7 +154,7 @@ public sealed class LiveReserveTests
     }
 
     /// <param name="directory">Null for a LUN.</param>
-    static async Task<LivePool> StartAsync(SmallFileSystem? directory)
+    static async Task<LivePool> StartAsync(SmallFileSystem? directory, string format = "cow")
     {
         if (directory is null)
         {
@@ -147,7 +163,7 @@ public sealed class LiveReserveTests
         DemoTools.Need("qemu-system-x86_64");
         var cluster = await NodeCluster.InDirectoryAsync(directory.Path, ioTimeout: 2);
         var pool = new LivePool(cluster, [await NodeCluster.LeaderAsync([await cluster.StartAsync(1)])], new LiveMachine(cluster, "db"));
-        await pool.SpmAsync("volume create --alias db --size 224M");
+        await pool.SpmAsync($"volume create --alias db --size 224M --format {format}");
         return pool;
     }
 
