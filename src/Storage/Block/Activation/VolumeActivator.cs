@@ -114,10 +114,11 @@ sealed class VolumeActivator
     /// </remarks>
     async Task<ActiveVolume> ActivateAsync(VolumeInfo volume, int slot, bool readOnly, bool exclusive, DataRoute route, bool incoming)
     {
-        if (!maps.TryHold(slot))
+        maps.RefuseAwaited(slot);
+        if (!(readOnly ? maps.TryHoldUnused(slot, sharesWithReader: true) : maps.TryHold(slot)))
         {
-            throw Refusal.Conflict($"volume {volume.Name} is being created, copied or backed up on this node. Try again when that has "
-                + "ended; 'spm task list' shows it.");
+            throw Refusal.Conflict($"volume {volume.Name} is being created, copied or backed up on this node, or a program has it "
+                + "open for writing. Try again when that has ended; 'spm task list' shows the tasks.");
         }
         var generation = membership.Generation;
         VolumeLease? lease = null;

@@ -117,6 +117,13 @@ sealed class VolumeDeactivator(
             throw Refusal.Unavailable(
                 "this node will serve the volume again once the SPM has resolved an interrupted commit; try again then.");
         }
+        if (domain.Devices.MissingOfSlot(slot) is { } absent)
+        {
+            // R7: without the lock on that device, nothing proves that the previous process's writes to it have completed.
+            throw Refusal.Unavailable($"the volume is stored on {absent}, which this host does not see: "
+                + "it stays marked active on the LUN until this host sees that device again or reboots.");
+        }
+        maps.RefuseAwaited(slot);
         // A slot that is already held belongs to a creation on this node, whose writes are in flight.
         if (!maps.TryHold(slot))
         {
@@ -124,12 +131,6 @@ sealed class VolumeDeactivator(
         }
         try
         {
-            if (domain.Devices.MissingOfSlot(slot) is { } absent)
-            {
-                // R7: without the lock on that device, nothing proves that the previous process's writes to it have completed.
-                throw Refusal.Unavailable($"the volume is stored on {absent}, which this host does not see: "
-                    + "it stays marked active on the LUN until this host sees that device again or reboots.");
-            }
             if (maps.IsMapped(slot))
             {
                 return Refusal.Conflict("the volume is mapped and open on this host, although this node did not activate it. "

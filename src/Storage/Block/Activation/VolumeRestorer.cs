@@ -55,7 +55,6 @@ sealed class VolumeRestorer(
     {
         // Hold the slots before awaiting anything else: acquiring the host id clears the entries of all slots that are not held.
         var mine = await maps.HoldMarkedAsync(waiting);
-        maps.AwaitingDevices = [];
         GiveUp([.. waiting.Except(mine.Select(entry => entry.Slot))]);
         waiting.UnionWith(mine.Select(entry => entry.Slot));
         if (mine.Count == 0 && exporter.Mapped is not { MapsNew: true })

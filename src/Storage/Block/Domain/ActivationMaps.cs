@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Concurrent;
 using OvirtSpm.Formats;
 
 namespace OvirtSpm.Storage.Block.Domain;
@@ -10,6 +11,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
 {
     readonly SemaphoreSlim writing = new(1);
     readonly HashSet<int> held = [];
+    readonly ConcurrentDictionary<int, ActivationMode> inherited = [];
     volatile ActivationTable? last;
     volatile bool leftBehind;
 
@@ -24,12 +26,44 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     /// Both uses share one map entry. Without the reservation, the end of a creation could clear the entry of an activation that started as
     /// soon as the volume appeared, and another host could then write to it too (R10).
     /// </remarks>
-    /// <returns>False if the slot is already held.</returns>
+    /// <returns>False if the slot is already held, or is one of <see cref="AwaitingDevices"/>.</returns>
     public bool TryHold(int slot)
     {
         lock (held)
         {
-            return held.Add(slot);
+            return !AwaitingDevices.Contains(slot) && held.Add(slot);
+        }
+    }
+
+    /// <summary>Like <see cref="TryHold"/>, for a use whose entry must not replace that of an earlier process's open map.</summary>
+    /// <param name="sharesWithReader">The use only reads, so it conflicts only with a map that was activated for writing.</param>
+    public bool TryHoldUnused(int slot, bool sharesWithReader = false)
+    {
+        if (!TryHold(slot))
+        {
+            return false;
+        }
+        var isUsed = true;
+        try
+        {
+            isUsed = inherited.TryGetValue(slot, out var mode) && !(sharesWithReader && mode == ActivationMode.ReadOnly) && IsMapped(slot);
+            return !isUsed;
+        }
+        finally
+        {
+            if (isUsed)
+            {
+                Release(slot);
+            }
+        }
+    }
+
+    /// <exception cref="Refusal">The slot's guest may be waiting for the volume, whose device has just returned.</exception>
+    public void RefuseAwaited(int slot)
+    {
+        if (AwaitingDevices.Contains(slot))
+        {
+            throw Refusal.Unavailable("the volume's device has just returned, and this node is about to serve it again. Try again in 5 s.");
         }
     }
 
@@ -44,12 +78,17 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         try
         {
             var own = await ReadOwnAsync();
-            return
-            [
-                .. own.Parts.Where(part => part.Sector is { IsIdle: false } sector && sector.Owner == self).SelectMany(part => part.Sector!.Active())
+            lock (held)
+            {
+                var marked = own.Parts.Where(part => part.Sector is { IsIdle: false } sector && sector.Owner == self)
+                    .SelectMany(part => part.Sector!.Active())
                     // A "working" entry of a previous process was never served to a guest. AdoptAsync clears it (R11).
-                    .Where(entry => entry.Mode is not ActivationMode.Working && (already.Contains(entry.Slot) || TryHold(entry.Slot))),
-            ];
+                    .Where(entry => entry.Mode is not ActivationMode.Working && (already.Contains(entry.Slot) || held.Add(entry.Slot)))
+                    .ToList();
+                marked.ForEach(entry => inherited[entry.Slot] = entry.Mode);
+                AwaitingDevices = [];
+                return marked;
+            }
         }
         finally
         {
@@ -165,6 +204,10 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
                     $"the activation map of host id {hostId} holds entries of machine {other.Owner.MachineId}, boot {other.Owner.BootId}. Only that machine may clear them. Use another host id.");
             case MapChange.Unreadable unreadable:
                 throw Refusal.Damaged($"the activation map of host id {hostId} is damaged ({Explanation.Of(unreadable.Error)}); every volume counts as in use until it is repaired.");
+        }
+        if (mode == ActivationMode.Inactive)
+        {
+            inherited.TryRemove(slot, out _);
         }
     }
 

@@ -15,10 +15,10 @@ sealed class SlotHold : IAsyncDisposable
     public int Slot { get; }
 
     /// <summary>Holds the slot and writes its "working" entry, which is durable on return.</summary>
-    /// <returns>Null if this process already holds the slot for another use.</returns>
+    /// <returns>Null if this host uses the slot for something else.</returns>
     public static async Task<SlotHold?> TryTakeAsync(ActivationMaps maps, int slot, Func<ulong> generation)
     {
-        if (!maps.TryHold(slot))
+        if (!maps.TryHoldUnused(slot))
         {
             return null;
         }

@@ -70,20 +70,38 @@ public sealed class LostPathTests
     public async Task R11_a_volume_stays_active_if_its_LUN_returns_before_the_restarted_node_has_joined()
     {
         var pool = await LeadAsync();
-        await (await pool.JoinAsync()).Activator.ActivateAsync("disk", readOnly: false);
+        var disk = await (await pool.JoinAsync()).Activator.ActivateAsync("disk", readOnly: false);
         var next = await pool.SuccessorAsync();
         var (first, finder, clock) = (next.Luns[0].OpenAgain(), new UnsteadyFinder(next) { IsUnplugged = true }, new ManualClock());
         var host = await TestHost.JoinAsync(first, 2, all: new LunSet(first, finder, clock));
         await host.Activator.Restorer.RestoreAsync();
         Assert.Empty(host.Activator.Active);
+        Assert.Null(await SlotHold.TryTakeAsync(host.Maps, disk.Slot, () => host.Membership.Generation));
 
         finder.IsUnplugged = false;
         clock.Pass(TimeSpan.FromMinutes(1));
         await host.Domain.DiscoverDevicesAsync();
 
+        await Refusals.RefusedAsync("has just returned", () => host.Activator.ActivateAsync("disk", readOnly: true));
+        await Refusals.RefusedAsync("has just returned", () => host.Activator.DeactivateAsync(disk.Volume, disk.Slot));
         Assert.Empty(await host.Maps.AdoptAsync(host.Membership.Generation));
         Assert.True(await host.Activator.Restorer.RestoreLaterAsync());
-        Assert.Single(host.Activator.Active);
+        Assert.False(Assert.Single(host.Activator.Active).ReadOnly);
+    }
+
+    [Fact]
+    public async Task R11_no_operation_takes_the_slot_of_an_open_map_that_was_not_restored()
+    {
+        var host = await (await LeadAsync()).JoinAsync();
+        var (slot, isOpen) = ((await host.Activator.ActivateAsync("disk", readOnly: false)).Slot, true);
+        var restarted = new ActivationMaps(host.Domain, 2, host.Membership.Identity.MapOwner) { IsMapped = _ => isOpen };
+        Assert.Single(await restarted.HoldMarkedAsync(new HashSet<int>()));
+        restarted.Release(slot);
+
+        Assert.False(restarted.TryHoldUnused(slot, sharesWithReader: true));
+        Assert.Null(await SlotHold.TryTakeAsync(restarted, slot, () => 1));
+        isOpen = false;
+        Assert.True(restarted.TryHoldUnused(slot));
     }
 
     /// <summary>Reports that no further LUN has a path.</summary>
