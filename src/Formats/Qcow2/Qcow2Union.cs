@@ -11,14 +11,15 @@ public static class Qcow2Union
     private const int Spare = 4;
 
     /// <param name="capacityBytes">The virtual size of the lower image after the merge.</param>
+    /// <param name="writesZeros">The merge writes the upper image's zero clusters as data.</param>
     /// <returns>The highest possible end of the lower image, in bytes and cluster-aligned.</returns>
     /// <exception cref="Qcow2Refused"/>
-    public static async ValueTask<long> EndAsync(IImageArea upper, IImageArea lower, long capacityBytes)
+    public static async ValueTask<long> EndAsync(IImageArea upper, IImageArea lower, long capacityBytes, bool writesZeros = false)
     {
         var end = (await Qcow2End.FindAsync(lower)).EndOffset;
         var image = await Qcow2Image.OpenAsync(lower);
         var header = image.Header;
-        var (data, tables) = await MissingAsync(await Qcow2Image.OpenAsync(upper), image);
+        var (data, tables) = await MissingAsync(await Qcow2Image.OpenAsync(upper), image, writesZeros);
         var l1 = header.ClustersOf(Divide(capacityBytes, header.L2CoverageBytes) * 8);
         var bitmaps = (await Qcow2Bitmaps.ReadAsync(image)).Sum(bitmap =>
         {
@@ -43,7 +44,7 @@ public static class Qcow2Union
     }
 
     /// <summary>Counts the clusters and L2 tables that the lower image may have to allocate for the upper one's contents.</summary>
-    private static async ValueTask<(long Data, long Tables)> MissingAsync(Qcow2Image upper, Qcow2Image lower)
+    private static async ValueTask<(long Data, long Tables)> MissingAsync(Qcow2Image upper, Qcow2Image lower, bool writesZeros)
     {
         var header = lower.Header;
         var (data, tables, done, lastTable) = (0L, 0L, 0L, -1L);
@@ -70,7 +71,7 @@ public static class Qcow2Union
                     continue;
                 }
                 var next = more ? Math.Min(to, there.Current.First) : to;
-                data += isFlag ? 0 : next - at;
+                data += isFlag && !writesZeros ? 0 : next - at;
                 var (first, last) = (Math.Max(lastTable + 1, at / header.L2Entries), (next - 1) / header.L2Entries);
                 tables += Math.Max(0, last - first + 1);
                 (lastTable, at) = (Math.Max(lastTable, last), next);

@@ -28,9 +28,17 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
     public async Task RequireMergeAsync(VolumeInfo source, VolumeInfo target, bool pulls)
     {
         var space = await host.Volumes.SpaceAsync();
-        // The overlay's zeros can fill a raw file too.
-        var mostBytes = target.Slot!.Format == VolumeFormat.Raw ? source.Slot!.CapacityBytes : source.AllocatedBytes;
-        await RequireAsync(space, mostBytes, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target), "merged");
+        // QEMU 7.2 commits the zeros of any layer but the top as data, and 10.0 does not.
+        var writesZeros = !pulls && source.Uuid != disk.Top.Uuid && await guest.Orders.VersionAsync() < new Version(10, 0);
+        var mostBytes = writesZeros || target.Slot!.Format == VolumeFormat.Raw ? source.Slot!.CapacityBytes : source.AllocatedBytes;
+        try
+        {
+            await RequireAsync(space, mostBytes, pulls ? SlackBytes(space) : 0, () => GrowthAsync(source, target, writesZeros), "merged");
+        }
+        catch (Refusal full) when (writesZeros && full.Code == RefusalCode.NoSpace)
+        {
+            throw Refusal.NoSpace($"{full.Message} This QEMU also writes trimmed ranges, so the merge may fit while the guest is off.");
+        }
     }
 
     /// <summary>For a backup that copies these disks whole. Their layers may overlap, so only the largest of each is certain.</summary>
@@ -90,12 +98,11 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
         return volume.Slot!.Format == VolumeFormat.Raw ? volume.AllocatedBytes : await Qcow2Union.DataBytesAsync(image);
     }
 
-    async Task<long> GrowthAsync(VolumeInfo source, VolumeInfo target)
+    async Task<long> GrowthAsync(VolumeInfo source, VolumeInfo target, bool writesZeros)
     {
         if (target.Slot!.Format == VolumeFormat.Raw)
         {
-            // QEMU writes the zeros of any layer but the top as data.
-            return await host.Volumes.RawGrowthAsync(source, target, mayPunch: source.Uuid == disk.Top.Uuid, host.Ending);
+            return await host.Volumes.RawGrowthAsync(source, target, mayPunch: !writesZeros, host.Ending);
         }
         // For a pull from a raw volume, the overlap is unknown: this is the least that is needed.
         if (source.Slot!.Format == VolumeFormat.Raw)
@@ -104,6 +111,6 @@ sealed class CopyEstimate(LiveHost host, LiveGuest guest, LiveDisk disk)
         }
         using var from = host.Volumes.OpenImage(source.Uuid);
         using var into = host.Volumes.OpenImage(target.Uuid);
-        return await Qcow2Union.EndAsync(from, into, disk.Image.SizeBytes) - into.SizeBytes;
+        return await Qcow2Union.EndAsync(from, into, disk.Image.SizeBytes, writesZeros) - into.SizeBytes;
     }
 }

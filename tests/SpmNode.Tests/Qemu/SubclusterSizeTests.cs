@@ -21,6 +21,7 @@ public sealed class SubclusterSizeTests
 
         Assert.Equal(3 << 16, await Qcow2Union.DataBytesAsync(top));
         var estimate = await Qcow2Union.EndAsync(top, below, 1 << 30);
+        Assert.InRange(await Qcow2Union.EndAsync(top, below, 1 << 30, writesZeros: true), 100 << 20, 102 << 20);
         Tool.Run("qemu-img", "commit", "-d", upper);
         Assert.InRange(estimate, new FileInfo(lower).Length, 2 << 20);
     }
