@@ -18,36 +18,31 @@ sealed partial class LibvirtGuests
             await EndAsync(guest, own);
         }
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
-        var writable = found.Where(disk => !disk.Xml.ReadOnly).Select(disk => (Disk: disk, Top: DomainDisks.TopOf(disk, all)
+        var sources = found.Select(disk => (Disk: disk, Top: SavedTopOf(disk, all)
             ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
-                + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToList();
+                + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToLookup(one => one.Disk.Xml.ReadOnly);
+        var (writable, readOnly) = (sources[false], sources[true]);
         var resumed = writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared);
-        var readOnly = ReadOnlyOf(found, all);
         await saved.RequireUnchangedAsync(domain, resumed, readOnly.Select(one => one.Top), all);
         return
         [
             .. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}"),
             .. from one in readOnly
-               where one.Disk.Above == 0 && (poolDisks.IsLinked(one.Disk) || SourceLabel.FollowsDisk(one.Disk.Xml))
-               where SnapshotList.ChainOf(one.Top, all).Count() > one.Disk.Names.Count
+               where one.Disk.Above == 0 && (poolDisks.IsLinked(one.Disk) || one.Disk.Layers.First().Type == "network")
+               where !SnapshotList.ChainOf(one.Top, all).Select(layer => layer.Uuid).SequenceEqual(one.Disk.Ids)
                select $"{editor.Relinked(one.Disk.Xml, one.Top, all)}",
         ];
     }
 
-    /// <summary>The read-only disks that exist and can change, which templates cannot.</summary>
-    static List<(PoolDisk Disk, VolumeInfo Top)> ReadOnlyOf(IEnumerable<PoolDisk> found, IReadOnlyList<VolumeInfo> all) =>
-    [
-        .. from disk in found
-           let top = disk.Xml.ReadOnly ? DomainDisks.TopOf(disk, all) : null
-           where top is { Slot.Role: not VolumeRole.Shared }
-           select (disk, top),
-    ];
+    /// <summary>A backing volume stands in for a lost one only if the element is known to follow its disk.</summary>
+    static VolumeInfo? SavedTopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all) =>
+        DomainDisks.TopOf(disk.Xml.ReadOnly && !SourceLabel.FollowsDisk(disk.Xml) ? disk with { Names = [disk.Names[0]] } : disk, all);
 
     Task ConvertEarlierSavesAsync()
     {
         var saves = new Lazy<List<DomainXml>>(() => Environment.IsPrivilegedProcess ? LibvirtFiles.Saved("") : []);
-        return saved.ConvertEarlierRecordsAsync((guest, all) =>
-            ReadOnlyOf(saves.Value.Where(domain => domain.Uuid == guest).SelectMany(poolDisks.Of), all).Select(one => one.Top));
+        return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest).SelectMany(poolDisks.Of)
+            .Where(disk => disk.Xml.ReadOnly).Select(disk => SavedTopOf(disk, all)).OfType<VolumeInfo>());
     }
 
     /// <returns>The step that a registered guest needs next.</returns>

@@ -25,8 +25,15 @@ sealed class SavedGuests(LiveHost host, string folder)
     XNamespace Namespace => NamespacePrefix + host.Membership.ControlArea.Uuid;
 
     /// <summary>Starts a new run. Call this before the guest's disks are attached.</summary>
-    public void Begin(DomainXml domain) => Update(domain.Uuid, last =>
-        new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain), Earlier = last?.Earlier });
+    public void Begin(DomainXml domain)
+    {
+        // The waiver lasts until now, because another storage domain may have refused the restore after this one had allowed it.
+        if (File.Exists(WaiverOf(domain)))
+        {
+            File.Delete(WaiverOf(domain));
+        }
+        Update(domain.Uuid, last => new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain), Earlier = last?.Earlier });
+    }
 
     /// <summary>Writes the run's id into a running domain's metadata, unless that has already been done.</summary>
     public async Task MarkAsync(Guid domain)
@@ -56,9 +63,11 @@ sealed class SavedGuests(LiveHost host, string folder)
             disks = run.IsMarked ? [] : disks;
             var earlier = run.IsMarked ? null : run.Earlier;
             var used = attachments.Where(one => one.State is AttachmentState.Writer or AttachmentState.Reader);
-            foreach (var disk in used.Select(one => one.Disk))
+            foreach (var top in used.Select(one => map.FindAddress(one.Disk)).OfType<VolumeInfo>())
             {
-                disks = map.FindAddress(disk) is { } top ? disks.SetItem(map.AddressOf(top), await ContentOfAsync(top, all)) : disks;
+                // A template cannot change.
+                var id = map.AddressOf(top);
+                disks = top.Slot?.Role == VolumeRole.Shared ? disks.Remove(id) : disks.SetItem(id, await ContentOfAsync(top, all));
             }
             Update(domain, now => now?.Id == run.Id
                 ? now with { Disks = disks, Earlier = earlier, HasEnded = true, HasDiskIds = true } : now);
@@ -75,12 +84,8 @@ sealed class SavedGuests(LiveHost host, string folder)
     public async Task RequireUnchangedAsync(
         DomainXml saved, IEnumerable<VolumeInfo> tops, IEnumerable<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
     {
-        var waiver = Path.Combine(folder, $"{saved.Uuid}.unchanged");
-        if (File.Exists(waiver))
-        {
-            File.Delete(waiver);
-        }
-        else if (await FindChangeAsync(saved, [.. tops], [.. readOnly], all) is { } change)
+        var waiver = WaiverOf(saved);
+        if (!File.Exists(waiver) && await FindChangeAsync(saved, [.. tops], [.. readOnly], all) is { } change)
         {
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
@@ -122,7 +127,7 @@ sealed class SavedGuests(LiveHost host, string folder)
             try
             {
                 var converted = await ConvertAsync(run, all);
-                foreach (var source in readOnlyOf(domain, all))
+                foreach (var source in readOnlyOf(domain, all).Where(source => source.Slot?.Role != VolumeRole.Shared))
                 {
                     if (DiskMap.Of(all).AddressOf(source) is var id && !converted.Disks.ContainsKey(id))
                     {
@@ -167,8 +172,8 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return "the guest was started since, or was saved on another host";
         }
-        return (await FindChangedAsync(run, tops, all) ?? await FindChangedSourceAsync(run, readOnly, all)) is { } top
-            ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged or opened for writing after the save" : null;
+        return (await FindChangedAsync(run, tops, all) ?? await FindChangedSourceAsync(run, readOnly, tops, all)) is { } top
+            ? $"the disk '{top.Alias ?? top.Name}' was reverted, resized, merged, compacted or opened for writing after the save" : null;
     }
 
     async Task<VolumeInfo?> FindChangedAsync(Run run, List<VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
@@ -185,13 +190,16 @@ sealed class SavedGuests(LiveHost host, string folder)
         return null;
     }
 
-    /// <summary>A read-only disk may have no entry. That of a snapshot stays under its UUID when a merge makes it the disk.</summary>
-    async Task<VolumeInfo?> FindChangedSourceAsync(Run run, List<VolumeInfo> sources, IReadOnlyList<VolumeInfo> all)
+    /// <summary>A read-only source may have no entry. Its address changes if it has become a disk, or a lower layer of its disk.</summary>
+    async Task<VolumeInfo?> FindChangedSourceAsync(
+        Run run, List<VolumeInfo> sources, List<VolumeInfo> written, IReadOnlyList<VolumeInfo> all)
     {
         var map = DiskMap.Of(all);
+        var entries = run.Disks.RemoveRange(written.Select(map.AddressOf));
         foreach (var source in sources)
         {
-            var recorded = run.Disks.GetValueOrDefault(map.AddressOf(source)) ?? run.Disks.GetValueOrDefault(source.Uuid);
+            Guid[] addresses = [map.AddressOf(source), source.Uuid, map.IdOf(source) ?? source.Uuid];
+            var recorded = addresses.Select(entries.GetValueOrDefault).FirstOrDefault(entry => entry is not null);
             if (recorded is not null && recorded != await ContentOfAsync(source, all))
             {
                 return source;
@@ -214,6 +222,8 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     string? IdIn(DomainXml domain) => (string?)domain.Root.Element("metadata")?.Element(Namespace + "run");
+
+    string WaiverOf(DomainXml domain) => Path.Combine(folder, $"{domain.Uuid}.unchanged");
 
     string PathOf(Guid domain) => Path.Combine(folder, $"{domain}.json");
 
