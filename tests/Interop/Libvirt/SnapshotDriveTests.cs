@@ -97,11 +97,14 @@ public sealed class SnapshotDriveTests
         var state = await pool.A.DoAsync("spm disk snapshot maps monday; virsh start vm; virsh domstate vm --reason");
         Assert.Contains("running (restored)", state);
 
-        await pool.A.DoAsync("virsh managedsave vm; spm snapshot delete maps monday; spm disk resize maps 32M; spm volume template maps");
+        await pool.A.DoAsync("virsh managedsave vm; spm snapshot delete maps monday; spm disk resize maps 32M");
         await pool.A.RefusedAsync("virsh start vm", "virsh start vm --force-boot");
 
         var waived = "touch /var/lib/spm/saved/$(virsh domuuid vm).unchanged; virsh start vm; virsh domstate vm --reason";
         Assert.Contains("running (restored)", await pool.A.DoAsync(waived));
+
+        await pool.A.DoAsync("virsh managedsave vm; spm disk resize maps 48M; spm volume template maps");
+        await pool.A.RefusedAsync("virsh start vm", "'maps' was reverted, resized");
     }
 
     [Fact]
