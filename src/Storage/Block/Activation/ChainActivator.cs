@@ -116,7 +116,7 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         await changing.WaitAsync();
         try
         {
-            var view = await LunReader.AroundAsync(domain, [volume, .. activator.Active.Select(active => active.Volume)]);
+            var view = await LunReader.AroundAsync(domain, [volume, .. ActiveOrPostponed()]);
             var chains = ActiveChains(view);
             if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
             {
@@ -334,9 +334,11 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         return used;
     }
 
+    IEnumerable<Guid> ActiveOrPostponed() => activator.Restorer.Postponed.Union(activator.Active.Select(active => active.Volume));
+
     List<IReadOnlyList<VolumeInfo>> ActiveChains(DomainView view) =>
     [
-        .. activator.Active.Select(active => view.Find(active.Volume)).OfType<VolumeInfo>()
+        .. ActiveOrPostponed().Select(view.Find).OfType<VolumeInfo>()
             .Select(volume => ImageChain.Of(volume, view.Find)).OfType<ImageChain.Whole>().Select(whole => whole.Volumes),
     ];
 

@@ -16,6 +16,9 @@ sealed class VolumeRestorer(
     /// <summary>Every active volume has been restored or given up. Until then, writes held in the kernel may be unattended.</summary>
     public bool HasRestored => restored;
 
+    /// <summary>The volumes that wait for a device. Their guests still need their backing volumes.</summary>
+    public IReadOnlyList<Guid> Postponed { get; private set; } = [];
+
     /// <summary>Whether the slot's volume is yet to be restored. The caller holds <see cref="ActiveVolumes.Changing"/>.</summary>
     public bool IsPending(int slot) => waiting.Contains(slot);
 
@@ -42,7 +45,8 @@ sealed class VolumeRestorer(
     /// <returns>Whether an attempt was made.</returns>
     public async Task<bool> RestoreLaterAsync()
     {
-        if (restored && maps.AwaitingDevices.All(slot => domain.Devices.MissingOfSlot(slot) is not null) || !membership.HasSector)
+        var hasReturned = maps.AwaitingDevices.Any(slot => domain.Devices.MissingOfSlot(slot) is null);
+        if (restored && waiting.Count == 0 && !hasReturned || !membership.HasSector)
         {
             return false;
         }
@@ -59,6 +63,7 @@ sealed class VolumeRestorer(
         waiting.UnionWith(mine.Select(entry => entry.Slot));
         if (mine.Count == 0 && exporter.Mapped is not { MapsNew: true })
         {
+            Postponed = [];
             return true;
         }
         DomainView view;
@@ -123,6 +128,7 @@ sealed class VolumeRestorer(
                 log.Error($"volume {volume.Name} was not reactivated: {broken.Message}");
             }
         }
+        Postponed = [.. view.Volumes.Where(one => maps.AwaitingDevices.Any(slot => slot == one.Tags.Slot)).Select(one => one.Uuid)];
         return isChecked;
     }
 

@@ -76,6 +76,7 @@ public sealed class LostPathTests
         var host = await TestHost.JoinAsync(first, 2, all: new LunSet(first, finder, clock));
         await host.Activator.Restorer.RestoreAsync();
         Assert.Empty(host.Activator.Active);
+        Assert.Equal([disk.Volume], host.Activator.Restorer.Postponed);
         Assert.Null(await SlotHold.TryTakeAsync(host.Maps, disk.Slot, () => host.Membership.Generation));
 
         finder.IsUnplugged = false;
@@ -87,6 +88,7 @@ public sealed class LostPathTests
         Assert.Empty(await host.Maps.AdoptAsync(host.Membership.Generation));
         Assert.True(await host.Activator.Restorer.RestoreLaterAsync());
         Assert.False(Assert.Single(host.Activator.Active).ReadOnly);
+        Assert.Empty(host.Activator.Restorer.Postponed);
     }
 
     [Fact]
