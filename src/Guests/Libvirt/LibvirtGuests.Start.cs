@@ -34,9 +34,9 @@ sealed partial class LibvirtGuests
         ];
     }
 
-    /// <summary>A backing volume stands in for a lost one only if the element is known to follow its disk.</summary>
+    /// <summary>No backing volume stands in for a lost read-only one: it may lead to another disk, which G7 has not recorded.</summary>
     static VolumeInfo? SavedTopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all) =>
-        DomainDisks.TopOf(disk.Xml.ReadOnly && !SourceLabel.FollowsDisk(disk.Xml) ? disk with { Names = [disk.Names[0]] } : disk, all);
+        DomainDisks.TopOf(disk.Xml.ReadOnly ? disk with { Names = [disk.Names[0]] } : disk, all);
 
     Task ConvertEarlierSavesAsync()
     {
