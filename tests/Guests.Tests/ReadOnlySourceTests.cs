@@ -62,6 +62,16 @@ public sealed class ReadOnlySourceTests : IDisposable
     }
 
     [Fact]
+    public void A_deleted_source_leads_to_its_snapshot_only_through_its_backing_chain()
+    {
+        var left = Chain("db@monday", "db");
+        var deleted = ElementsOf(Chain("trial"))[0] with { Names = [(Guid.AllBitsSet, true), (left[0].Uuid, false)] };
+
+        Assert.Equal(left[0], DomainDisks.TopOf(deleted, left));
+        Assert.Null(DomainDisks.TopOf(deleted.WithoutBacking(), left));
+    }
+
+    [Fact]
     public void A_node_names_the_top_that_an_element_reaches_through_the_UUID_of_a_snapshot()
     {
         var (lower, top) = ($"{Guid.NewGuid()}", $"{Guid.NewGuid()}");

@@ -14,6 +14,8 @@ sealed record PoolDisk(DomainDisk Xml, int Above, IReadOnlyList<(Guid Id, bool I
     public IEnumerable<DomainLayer> Layers => Xml.Layers.Skip(Above);
 
     public IEnumerable<Guid> Ids => Names.Select(name => name?.Id).OfType<Guid>();
+
+    public PoolDisk WithoutBacking() => this with { Names = [Names[0]] };
 }
 
 /// <summary>Finds the pool's disks in a domain's XML, and compares them with the pool.</summary>

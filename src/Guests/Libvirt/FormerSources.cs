@@ -73,7 +73,8 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
     {
         foreach (var disk in poolDisks.Of(domain).Where(disk => disk.Above == 0))
         {
-            if (DomainDisks.TopOf(disk, all, map) is not { } top)
+            // If the source is gone, a backing volume must not take its place.
+            if (DomainDisks.TopOf(disk.WithoutBacking(), all, map) is not { } top)
             {
                 continue;
             }
@@ -86,7 +87,7 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
                     yield return editor.Relinked(disk.Xml, top, all);
                 }
             }
-            else if ((isTop || isSnapshot) && SourceLabel.IsMissing(disk.Xml) && !domain.HasOwnMonitor && disk.Ids.First() == top.Uuid
+            else if ((isTop || isSnapshot) && SourceLabel.IsMissing(disk.Xml) && !domain.HasOwnMonitor
                 && ExportNameOf(domain, record?.Disks.FirstOrDefault(one => one.Target == disk.Xml.Target), top, map) is { } name)
             {
                 var element = new XElement(disk.Xml.Element);

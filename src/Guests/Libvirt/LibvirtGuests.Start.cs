@@ -36,7 +36,7 @@ sealed partial class LibvirtGuests
 
     /// <summary>No backing volume stands in for a lost read-only one: it may lead to another disk, which G7 has not recorded.</summary>
     static VolumeInfo? SavedTopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all) =>
-        DomainDisks.TopOf(disk.Xml.ReadOnly ? disk with { Names = [disk.Names[0]] } : disk, all);
+        DomainDisks.TopOf(disk.Xml.ReadOnly ? disk.WithoutBacking() : disk, all);
 
     Task ConvertEarlierSavesAsync()
     {
