@@ -49,7 +49,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         return new(stored.Name, stored.Uuid, stored.Checkpoint, stored.TakenIn(catalog), targets, file, problem,
         [
             .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"), .. losses,
-            .. DoubtfulBackup.WarningsOf(usable, definition, catalog),
+            .. DoubtfulBackup.In(usable, definition, catalog).Select(doubtful => doubtful.Warning),
             .. new[] { archive.FirmwareWarning }.OfType<string>(), .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
         ]) { Missing = unsaved, Losses = losses, FirmwareFault = archive.FirmwareFault };
     }

@@ -13,11 +13,7 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
 
     /// <param name="readChosen">Returns the domain that the user has named, or null.</param>
     public static BackupOrigins Of(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen) => new(async () =>
-    {
-        var chosen = await readChosen();
-        var others = await RestoreTarget.OthersAsync(context, chosen);
-        return [.. others.Select(other => other.Value).Append(chosen).OfType<RestoreTarget>().Select(target => target.Domain.Domain)];
-    });
+        [.. (await RestoreTarget.AnsweringAsync(context, await readChosen())).Select(target => target.Domain.Domain)]);
 
     /// <summary>A copy in another pool may have renamed a series, while the original still has this name.</summary>
     /// <returns>The backups that were taken under this name, unless the disk has merely moved since.</returns>

@@ -30,12 +30,13 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             catalog.RefuseDeniedFolders();
         }
-        var origins = BackupOrigins.Of(
-            context, async () => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false));
-        var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, origins);
-        if (checkpoint is null)
+        async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
+
+        var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync));
+        foreach (var doubtful in DoubtfulBackup.In(stored, archive.Definition, catalog))
         {
-            DoubtfulBackup.RefuseLikely(stored, archive.Definition, catalog);
+            var domains = await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
+            stored = doubtful.Resolve(stored, domains.SelectMany(domain => domain.Volumes), checkpoint is not null, context.Warn);
         }
         context.Note($"restoring {stored.File}");
         var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
@@ -74,7 +75,6 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
         }
-        DoubtfulBackup.WarningsOf(stored, archive.Definition, catalog).ToList().ForEach(context.Warn);
         WarnOfInstants();
         if (archive.FirmwareWarning is { } fault)
         {

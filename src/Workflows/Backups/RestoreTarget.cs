@@ -33,5 +33,9 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
         return Array.FindAll(answers, one => chosen is null || one.Value?.Domain.Domain != chosen.Domain.Domain);
     }
 
+    /// <summary>The chosen domain, and those of the host's other domains that reply.</summary>
+    public static async Task<List<RestoreTarget>> AnsweringAsync(WorkflowContext context, RestoreTarget? chosen) =>
+        [.. (await OthersAsync(context, chosen)).Select(other => other.Value).Append(chosen).OfType<RestoreTarget>()];
+
     public IFileTransfer OpenTransfer(ConnectNode connect) => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(connect, Url!);
 }
