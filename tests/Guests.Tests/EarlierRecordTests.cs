@@ -133,7 +133,7 @@ public sealed class EarlierRecordTests
         var file = $"{host.SavedFolder}/{GuestSite.Uuid}.json";
         var current = File.ReadAllText(file);
         var earlier = JsonNode.Parse(current)!.AsObject();
-        Assert.True(earlier.Remove("HasDiskIds"));
+        Assert.True(earlier.Remove("HasDiskIds") && earlier.Remove("Tops"));
         Assert.Single(earlier["Disks"]!.AsObject());
         earlier["Disks"]![GuestSite.Disks[1]] = "the content of an earlier run";
         earlier["Disks"]![$"{Guid.AllBitsSet}"] = "the content of a disk that may return";

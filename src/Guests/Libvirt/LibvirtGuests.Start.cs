@@ -18,7 +18,7 @@ sealed partial class LibvirtGuests
             await EndAsync(guest, own);
         }
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
-        var sources = found.Select(disk => (Disk: disk, Top: SavedTopOf(disk, all)
+        var sources = found.Select(disk => (Disk: disk, Top: saved.TopOf(domain.Uuid, disk, all)
             ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
                 + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToLookup(one => one.Disk.Xml.ReadOnly);
         var (writable, readOnly) = (sources[false], sources[true]);
@@ -34,15 +34,11 @@ sealed partial class LibvirtGuests
         ];
     }
 
-    /// <summary>No backing volume stands in for a lost read-only one: it may lead to another disk, which G7 has not recorded.</summary>
-    static VolumeInfo? SavedTopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all) =>
-        DomainDisks.TopOf(disk.Xml.ReadOnly ? disk.WithoutBacking() : disk, all);
-
     Task ConvertEarlierSavesAsync()
     {
         var saves = new Lazy<List<DomainXml>>(() => Environment.IsPrivilegedProcess ? LibvirtFiles.Saved("") : []);
         return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest).SelectMany(poolDisks.Of)
-            .Where(disk => disk.Xml.ReadOnly).Select(disk => SavedTopOf(disk, all)).OfType<VolumeInfo>());
+            .Where(disk => disk.Xml.ReadOnly).Select(disk => saved.TopOf(guest, disk, all)).OfType<VolumeInfo>());
     }
 
     /// <returns>The step that a registered guest needs next.</returns>

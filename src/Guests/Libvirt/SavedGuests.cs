@@ -32,7 +32,8 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             File.Delete(WaiverOf(domain));
         }
-        Update(domain.Uuid, last => new Run($"{Guid.NewGuid()}", last?.Disks ?? []) { Inherited = IdIn(domain), Earlier = last?.Earlier });
+        Update(domain.Uuid, last => new Run($"{Guid.NewGuid()}", last?.Disks ?? [])
+            { Inherited = IdIn(domain), Earlier = last?.Earlier, Tops = last?.Tops ?? [] });
     }
 
     /// <summary>Writes the run's id into a running domain's metadata, unless that has already been done.</summary>
@@ -51,7 +52,7 @@ sealed class SavedGuests(LiveHost host, string folder)
     /// <summary>Records the disks' content versions. Call this after QEMU has exited, while the disks are still attached.</summary>
     public async Task EndAsync(Guid domain, IReadOnlyList<Attachment> attachments)
     {
-        if (Read(domain) is not { HasEnded: false, Disks: var disks } run)
+        if (Read(domain) is not { HasEnded: false } run)
         {
             return;
         }
@@ -60,22 +61,36 @@ sealed class SavedGuests(LiveHost host, string folder)
             var all = await host.Volumes.ReadAsync();
             var map = DiskMap.Of(all);
             // Only a start that has failed needs the entries of the run before it.
-            disks = run.IsMarked ? [] : disks;
-            var earlier = run.IsMarked ? null : run.Earlier;
+            var ended = run.IsMarked ? run with { Disks = [], Tops = [], Earlier = null } : run;
             var used = attachments.Where(one => one.State is AttachmentState.Writer or AttachmentState.Reader);
             foreach (var top in used.Select(one => map.FindAddress(one.Disk)).OfType<VolumeInfo>())
             {
                 // A template cannot change.
-                var id = map.AddressOf(top);
-                disks = top.Slot?.Role == VolumeRole.Shared ? disks.Remove(id) : disks.SetItem(id, await ContentOfAsync(top, all));
+                ended = top.Slot?.Role == VolumeRole.Shared ? ended with { Disks = ended.Disks.Remove(map.AddressOf(top)) }
+                    : ended.With(top, map, await ContentOfAsync(top, all));
             }
-            Update(domain, now => now?.Id == run.Id
-                ? now with { Disks = disks, Earlier = earlier, HasEnded = true, HasDiskIds = true } : now);
+            Update(domain, now => now?.Id == run.Id ? ended with { IsMarked = now.IsMarked, HasEnded = true, HasDiskIds = true } : now);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
         {
             host.Log.Warn($"the disks of domain {domain} were not recorded, so a restore of its memory will be refused: {failed.Message}");
         }
+    }
+
+    /// <returns>The volume that a saved guest's disk element stands for now; null if its disk is gone.</returns>
+    public VolumeInfo? TopOf(Guid domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all)
+    {
+        var map = DiskMap.Of(all);
+        if (DomainDisks.TopOf(disk.WithoutBacking(), all, map) is { } named)
+        {
+            return named;
+        }
+        if (Read(domain) is { } run && run.Tops.TryGetValue(disk.Ids.First(), out var id))
+        {
+            return map.FindDisk(id);
+        }
+        // A backing volume may lead to another disk. Only a writable one is then refused for having no entry.
+        return disk.Xml.ReadOnly ? null : DomainDisks.TopOf(disk, all, map);
     }
 
     /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
@@ -126,12 +141,12 @@ sealed class SavedGuests(LiveHost host, string folder)
             all ??= await host.Volumes.ReadAsync();
             try
             {
-                var converted = await ConvertAsync(run, all);
+                var (converted, map) = (await ConvertAsync(run, all), DiskMap.Of(all));
                 foreach (var source in readOnlyOf(domain, all).Where(source => source.Slot?.Role != VolumeRole.Shared))
                 {
-                    if (DiskMap.Of(all).AddressOf(source) is var id && !converted.Disks.ContainsKey(id))
+                    if (!converted.Disks.ContainsKey(map.AddressOf(source)))
                     {
-                        converted = converted with { Disks = converted.Disks.Add(id, await ContentOfAsync(source, all)) };
+                        converted = converted.With(source, map, await ContentOfAsync(source, all));
                     }
                 }
                 Update(domain, now => now?.Id == run.Id ? converted : now);
@@ -151,13 +166,13 @@ sealed class SavedGuests(LiveHost host, string folder)
         {
             return run;
         }
-        var (map, disks) = (save.DisksIn(all), run.Disks);
+        var map = save.DisksIn(all);
         foreach (var top in map.Tops.Where(top => wanted?.Exists(one => one.Slot?.Image == top.Slot!.Image) != false))
         {
             var (id, content) = (map.AddressOf(top), await ContentOfAsync(top, all));
-            disks = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? disks.SetItem(id, content) : disks;
+            run = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? run.With(top, map, content) : run;
         }
-        return run with { Disks = disks, Earlier = save.MissingFrom(all) };
+        return run with { Earlier = save.MissingFrom(all) };
     }
 
     async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, List<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
@@ -232,7 +247,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         try
         {
             var path = PathOf(domain);
-            if (JsonSerializer.Deserialize<Run>(File.ReadAllBytes(path)) is not { Disks: not null } run)
+            if (JsonSerializer.Deserialize<Run>(File.ReadAllBytes(path)) is not { Disks: not null, Tops: not null } run)
             {
                 return null;
             }
@@ -289,5 +304,14 @@ sealed class SavedGuests(LiveHost host, string folder)
 
         /// <summary>The entries of 1.1.0 that have not been compared with their disks yet.</summary>
         public EarlierSave? Earlier { get; init; }
+
+        /// <summary>The disks' ids by their top volumes, which NBD elements name and which a revert or a merge deletes.</summary>
+        public ImmutableDictionary<Guid, Guid> Tops { get; init; } = [];
+
+        public Run With(VolumeInfo source, DiskMap map, string content) => this with
+        {
+            Disks = Disks.SetItem(map.AddressOf(source), content),
+            Tops = map.PartOf(source) == DiskPart.Top ? Tops.SetItem(source.Uuid, map.AddressOf(source)) : Tops,
+        };
     }
 }

@@ -97,6 +97,11 @@ public sealed class SnapshotDriveTests
         var state = await pool.A.DoAsync("spm disk snapshot maps monday; virsh start vm; virsh domstate vm --reason");
         Assert.Contains("running (restored)", state);
 
+        state = await pool.A.DoAsync("""
+            virsh managedsave vm; spm snapshot revert maps monday --yes; virsh start vm; virsh domstate vm --reason
+            """);
+        Assert.Contains("running (restored)", state);
+
         await pool.A.DoAsync("virsh managedsave vm; spm disk resize maps 32M");
         await pool.A.RefusedAsync("virsh start vm", "virsh start vm --force-boot");
 
@@ -105,17 +110,20 @@ public sealed class SnapshotDriveTests
 
         // An NBD element names the volume that the merge deletes.
         await pool.A.DoAsync("virsh managedsave vm; spm snapshot delete maps monday; spm disk resize maps 48M; spm volume template maps");
-        await pool.A.RefusedAsync("virsh start vm", kind == "file" ? "'maps' was reverted, resized" : "vda was moved, replaced or deleted");
+        await pool.A.RefusedAsync("virsh start vm", "'maps' was reverted, resized");
+        Assert.Contains("running (restored)", await pool.A.DoAsync(waived));
     }
 
-    [Fact]
-    public async Task G7_a_saved_guest_does_not_resume_on_the_original_of_its_deleted_branch()
+    [Theory]
+    [InlineData("--read-only")]
+    [InlineData("")]
+    public async Task G7_a_saved_guest_does_not_resume_on_the_original_of_its_deleted_branch(string mode)
     {
         await using var pool = await LibvirtPool.StartAsync("block");
         await pool.A.DoAsync($"""
             spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
             {IdleGuest.Install} --name vm --disk none; virsh destroy vm
-            spm guest attach vm trial --read-only; virsh start vm; virsh managedsave vm; spm disk delete trial --yes
+            spm guest attach vm trial {mode}; virsh start vm; virsh managedsave vm; spm disk delete trial --yes
             """);
 
         await pool.A.RefusedAsync("virsh start vm", "vda was moved, replaced or deleted");
