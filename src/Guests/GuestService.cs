@@ -51,18 +51,21 @@ sealed class GuestService(
     public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
 
     /// <summary>Returns each guest's request and watch, for callers that send commands to guests.</summary>
+    /// <remarks>The connected ones come first, because a reused socket may also be watched under its former guest's name.</remarks>
     public IReadOnlyList<(WatchGuestRequest Asked, GuestWatch Watch)> Watches()
     {
         lock (guests)
         {
-            return [.. Kept().Join(guests.Values, asked => asked.Name, guest => guest.Name, (asked, guest) => (asked, guest.Watch))];
+            var watches = Kept().Join(guests.Values, asked => asked.Name, guest => guest.Name, (asked, guest) => (asked, guest.Watch));
+            return [.. watches.OrderByDescending(one => one.Watch.State.Connected)];
         }
     }
 
     /// <param name="address">A QMP socket, or a <see cref="LibvirtAddress"/>.</param>
     /// <returns>Nulls when no guest is watched there.</returns>
     public (string? Name, GuestWatch? Watch) At(string address) =>
-        guests.Values.FirstOrDefault(guest => guest.Qmp == address) is { } found ? (found.Name, found.Watch) : default;
+        guests.Values.Where(guest => guest.Qmp == address).MaxBy(guest => guest.Watch.State.Connected) is { } found
+            ? (found.Name, found.Watch) : default;
 
     /// <summary>The guests that are paused on an I/O error on a disk of this pool.</summary>
     public IEnumerable<GuestReply> OnStorageError =>

@@ -114,11 +114,25 @@ public sealed class GuestServiceTests
         Assert.Empty(guests.Guests());
     }
 
-    static async Task<GuestService> ServiceAsync(IWatchedGuests? roll = null, ListLogger? log = null, IQmpTransport? transport = null)
+    [Fact]
+    public async Task Of_two_watches_on_one_socket_the_connected_one_is_used()
+    {
+        var guests = await ServiceAsync(transport: new DisklessGuest(), unanswered: 1);
+        guests.Watch(new WatchGuestRequest("/run/a.qmp", "former"));
+        await guests.WatchAsync(new WatchGuestRequest("/run/a.qmp", "current"));
+        Assert.Equal("current", guests.At("/run/a.qmp").Name);
+        Assert.Equal("current", guests.Watches()[0].Asked.Name);
+        await guests.StopAsync();
+    }
+
+    /// <param name="unanswered">The number of watches that get no connection, before the others use the transport.</param>
+    static async Task<GuestService> ServiceAsync(
+        IWatchedGuests? roll = null, ListLogger? log = null, IQmpTransport? transport = null, int unanswered = 0)
     {
         var host = await TestHost.JoinAsync(await TestDomain.LunAsync(), 2);
         return new GuestService(
-            path => transport ?? new Nobody(path), _ => null, host.Growth, host.Probe, GrowthPolicy.Default,
+            path => unanswered-- > 0 || transport is null ? new Nobody(path) : transport,
+            _ => null, host.Growth, host.Probe, GrowthPolicy.Default,
             // With a monitor that answers, the wait for its first reply must not time out.
             transport is null ? TimeProvider.System : new ManualClock(), new MonitorInstruments(new Meter("test")), log ?? host.Log)
         {
