@@ -54,6 +54,17 @@ public class PathWatchTests
     }
 
     [Fact]
+    public async Task A_limit_that_was_read_without_any_path_is_read_again_when_one_returns()
+    {
+        var configured = multipath.Limit;
+        (multipath.Failed, multipath.Limit) = (["sda", "sdb"], new QueueLimit.None());
+        await LookAsync();
+        (multipath.Failed, multipath.Limit) = ([], configured);
+        await LookAsync();
+        Assert.Empty(watch.Warnings);
+    }
+
+    [Fact]
     public async Task A_failed_path_that_the_kernel_removes_counts_until_another_appears()
     {
         multipath.Failed = ["sda"];

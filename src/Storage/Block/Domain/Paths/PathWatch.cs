@@ -83,7 +83,10 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
             // While all paths are down, multipathd reports the remaining time, and then 'off', instead of the configured limit.
             limit = known.Limit;
         }
-        limits[map.Name] = (limit, now);
+        if (map.Usable > 0 || limit is QueueLimit.For)
+        {
+            limits[map.Name] = (limit, now);
+        }
         return limit;
     }
 
