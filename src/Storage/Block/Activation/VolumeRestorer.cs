@@ -102,11 +102,14 @@ sealed class VolumeRestorer(
             }
             // Look before the attempt, because the device may appear directly after it.
             var lacksDevice = domain.Devices.MissingOfSlot(slot) is not null;
+            bool? mayBeExclusive = null;
             try
             {
-                if (mode == ActivationMode.ReadWrite && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) != false)
+                mayBeExclusive = mode == ActivationMode.ReadWrite
+                    && await VolumeLease.WasHeldAsync(domain, slot, membership.Identity.HostId) != false;
+                if (mayBeExclusive.Value)
                 {
-                    // The lease expired with the previous process, and another host may hold it. An unreadable lease is treated alike: a
+                    // The lease expired with the previous process, and another host may hold it. A corrupt lease is treated alike: a
                     // volume can be activated again, but a second writer would go unnoticed.
                     log.Warn($"volume {volume.Name} was active exclusively and was not reactivated; activate it again");
                     isChecked &= GiveUp(slot, view, volume);
@@ -118,9 +121,9 @@ sealed class VolumeRestorer(
             }
             catch (Exception broken) when (broken is Refusal or IOException or ArgumentException)
             {
-                if (lacksDevice)
+                if (lacksDevice || broken is IOException && mayBeExclusive is null)
                 {
-                    // The entry survives the rejoin, and the guest waits until the device returns.
+                    // The entry survives the rejoin, and the guest waits until the device returns and the lease can be read.
                     maps.AwaitingDevices = [.. maps.AwaitingDevices, slot];
                 }
                 // A volume that cannot be served must not keep the others from being restored.

@@ -63,7 +63,8 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     {
         if (AwaitingDevices.Contains(slot))
         {
-            throw Refusal.Unavailable("the volume's device has just returned, and this node is about to serve it again. Try again in 5 s.");
+            throw Refusal.Unavailable(
+                "the volume's device has just returned, and this node serves it again as soon as it can be read. Try again in 5 s.");
         }
     }
 
@@ -163,7 +164,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>The slots whose volumes were not restored for lack of a device. Their entries stay until the next attempt.</summary>
+    /// <summary>The slots whose volumes wait for a missing or failing device. Their entries stay until the next attempt.</summary>
     public IReadOnlyList<int> AwaitingDevices { get; set; } = [];
 
     /// <summary>Notes that stale entries may exist, so that the next <see cref="ClearLeftBehindAsync"/> checks for them.</summary>

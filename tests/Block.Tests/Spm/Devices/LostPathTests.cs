@@ -1,5 +1,6 @@
 using OvirtSpm.Block.Tests.Activation;
 using OvirtSpm.Contracts;
+using OvirtSpm.DataPath;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
@@ -89,6 +90,26 @@ public sealed class LostPathTests
         Assert.True(await host.Activator.Restorer.RestoreLaterAsync());
         Assert.False(Assert.Single(host.Activator.Active).ReadOnly);
         Assert.Empty(host.Activator.Restorer.Postponed);
+    }
+
+    [Fact]
+    public async Task R11_a_volume_stays_active_if_a_read_of_its_lease_fails_while_the_node_restarts()
+    {
+        var pool = await LeadAsync();
+        var disk = await (await pool.JoinAsync()).Activator.ActivateAsync("disk", readOnly: false);
+        var host = await (await pool.SuccessorAsync()).JoinAsync();
+        List<long> votes = [];
+        host.Lun.BeforeRead = votes.Add;
+        await VolumeLease.WasHeldAsync(host.Domain, disk.Slot, 2);
+        host.Lun.BeforeRead = offset => _ = votes.Contains(offset) ? throw new IOException("no path") : 0;
+
+        await host.Activator.Restorer.RestoreAsync();
+        Assert.Empty(host.Activator.Active);
+        Assert.Empty(await host.Maps.AdoptAsync(host.Membership.Generation));
+        host.Lun.BeforeRead = null;
+
+        Assert.True(await host.Activator.Restorer.RestoreLaterAsync());
+        Assert.False(Assert.Single(host.Activator.Active).ReadOnly);
     }
 
     [Fact]
