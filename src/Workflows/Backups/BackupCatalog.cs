@@ -12,6 +12,7 @@ sealed partial class BackupCatalog
     readonly List<StoredBackup> backups;
     readonly ILookup<(BackedUpDisk, string), StoredBackup> byDisk;
     readonly ILookup<(string, string), StoredBackup> byImage;
+    readonly ILookup<string, DateTimeOffset?> takenByFolder;
     readonly Cache cache;
 
     /// <param name="images">Reads only the backups of these images; null for all.</param>
@@ -36,6 +37,7 @@ sealed partial class BackupCatalog
         ];
         byDisk = backups.ToLookup(one => (one.Disk, one.Manifest.Id));
         byImage = backups.ToLookup(one => (one.Manifest.Image, one.Manifest.Id));
+        takenByFolder = backups.ToLookup(one => one.Folder, one => (DateTimeOffset?)one.Manifest.Taken);
     }
 
     public string Location => cache.Location;
@@ -82,6 +84,9 @@ sealed partial class BackupCatalog
 
     /// <summary>More than one if the user has copied a folder.</summary>
     public IEnumerable<StoredBackup> WithId(string image, string id) => byImage[(image, id)];
+
+    /// <returns>The time of the newest backup in a checkpoint's folder; null if it has none.</returns>
+    public DateTimeOffset? LastTakenIn(string folder) => takenByFolder[folder].Max();
 
     /// <summary>Removes the partial files of killed runs, whose checkpoint names are never used again.</summary>
     public void RemoveLeftovers()

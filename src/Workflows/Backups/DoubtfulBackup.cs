@@ -3,25 +3,39 @@ using OvirtSpm.Guests.Definitions;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>A backup whose name differs from that of the disk for which a guest's archive lists it.</summary>
+/// <summary>A backup of the same image as a disk in a guest's archive, but with another name: the renamed disk's, or a branch's.</summary>
 /// <remarks>
-/// Either the disk was renamed, or the backup is another disk's: version 1.1.0 chose it by its image, which a branch shares with its
-/// original.
+/// Version 1.1.0 recorded no disk ids. Its archive lists a backup with the name in the definition, however old, or else any of the image.
 /// </remarks>
-sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, DomainDisk disk, StoredBackup backup)
+/// <param name="listed">The backup that the archive lists.</param>
+/// <param name="backup">That one, or a newer one that the archive has passed over.</param>
+sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, DomainDisk disk, StoredBackup listed, StoredBackup backup)
 {
-    public string Warning => $"{Mismatch}. Unless the disk was renamed, that is the content of another disk, so use another backup";
+    public string Warning => IsListed
+        ? $"{Mismatch}. Unless the disk was renamed, that is the content of another disk, so use another backup"
+        : $"{Subject} from checkpoint '{listed.Manifest.Checkpoint}'. If it was renamed to '{Alias}', that content is outdated, and "
+            + $"'spm backup restore {Shell.Word(catalog.Location)} --disk {Shell.Word(Alias ?? backup.Manifest.Image)} "
+            + $"--checkpoint {Shell.Word(backup.Manifest.Checkpoint)}' restores the newer one as a separate disk";
 
-    string Mismatch => $"{disk.Target} of guest '{archive.Name}' is the disk '{PortableXml.AliasOf(disk)}', "
-        + $"but this archive has the backup of '{backup.Manifest.Alias}' for it";
+    bool IsListed => listed == backup;
+
+    string? Alias => backup.Manifest.Alias;
+
+    string Subject => $"{disk.Target} of guest '{archive.Name}' is the disk '{PortableXml.AliasOf(disk)}'";
+
+    string Mismatch => $"{Subject}, but this archive has the backup of '{Alias}' for it";
 
     public static List<DoubtfulBackup> In(StoredArchive archive, DomainXml definition, BackupCatalog catalog) =>
     [
         .. from entry in archive.Disks
            join disk in definition.Disks on entry.Target equals disk.Target
-           let backup = archive.BackupOf(entry, catalog)
-           where backup is not null && MayBeOfOtherDisk(backup.Manifest, disk)
-           select new DoubtfulBackup(catalog, archive, disk, backup),
+           let listed = archive.BackupOf(entry, catalog)
+           where listed is not null
+           let isOwn = !MayBeOfOtherDisk(listed.Manifest, disk) || !PortableXml.IsBranchWithoutId(disk)
+               && catalog.Of(listed.Disk).Exists(other => IsSameName(other.Manifest.Alias, disk))
+           let backup = isOwn ? PassedOver(listed, archive, catalog) : listed
+           where backup is not null
+           select new DoubtfulBackup(catalog, archive, disk, listed, backup),
     ];
 
     public static bool MayBeOfOtherDisk(BackupManifest backup, DomainDisk disk)
@@ -32,16 +46,19 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         return !isProven && !IsSameName(backup.Alias, disk);
     }
 
-    /// <summary>Decides whether a restore uses this backup.</summary>
-    /// <param name="volumes">The volumes of the host's domains.</param>
-    /// <param name="isChosen">The user has named the checkpoint. That decides if nothing else does, as after the loss of the pool.</param>
-    /// <returns>The archive, without this backup if the guest can read its own disk instead.</returns>
-    /// <exception cref="Refusal">The guest would get another disk's content, or might.</exception>
-    public StoredArchive Resolve(StoredArchive usable, IEnumerable<VolumeReply> volumes, bool isChosen, Action<string> warn)
+    /// <summary>Decides which backup a restore uses for the disk.</summary>
+    /// <param name="isChosen">The user has named the checkpoint. If the pool shows nothing, the archive then counts as it is.</param>
+    /// <exception cref="Refusal">The guest would get another disk's content or outdated content, or might.</exception>
+    public StoredArchive Resolve(StoredArchive usable, IReadOnlyList<RestoreTarget> domains, bool isChosen, Action<string> warn)
     {
-        switch (IsOfSameDisk([.. volumes.Where(volume => volume.Image == backup.Manifest.Image && volume.Disk is not null)]))
+        var manifest = backup.Manifest;
+        switch (IsOfSameDisk(domains))
         {
             case true:
+                warn($"{Subject}, which the pool has as '{Alias}', so it gets that disk's backup from checkpoint '{manifest.Checkpoint}'");
+                var own = new ArchivedDisk(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File));
+                return usable with { Disks = [.. usable.Disks.Select(entry => entry.Target == own.Target ? own : entry)] };
+            case false when !IsListed:
                 return usable;
             case false when disk.ReadOnly:
                 warn($"{Mismatch}, which is another disk and is not restored");
@@ -53,33 +70,48 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
                 warn(Warning);
                 return usable;
             default:
-                throw Refusal.Conflict(
-                    $"{Warning}. Nothing was restored. To restore it nevertheless, add '--checkpoint {Shell.Word(archive.Checkpoint)}'.");
+                throw Refusal.Conflict($"{Warning}. Nothing was restored. To restore the archive as it is, add "
+                    + $"'--checkpoint {Shell.Word(archive.Checkpoint)}'.");
         }
     }
 
     static bool IsSameName(string? alias, DomainDisk disk) => PlainText.Xml(alias ?? "") == (PortableXml.AliasOf(disk) ?? "");
 
-    /// <param name="image">The volumes that the backup's image has now.</param>
-    /// <returns>Null if neither they nor the other backups show it.</returns>
-    bool? IsOfSameDisk(List<VolumeReply> image)
+    /// <summary>A disk that was renamed and snapshotted between two backups begins a second series, and the first one ends.</summary>
+    static StoredBackup? PassedOver(StoredBackup listed, StoredArchive archive, BackupCatalog catalog)
     {
-        var (manifest, tops) = (backup.Manifest, image.FindAll(VolumePart.IsTop));
-        var defined = tops.Find(top =>
+        if (listed.Folder == archive.Folder)
+        {
+            return null;
+        }
+        var (written, own) = (catalog.LastTakenIn(archive.Folder), archive.BackupsIn(catalog));
+        var laterSeries = catalog.All.Where(one => one.Manifest.Image == listed.Manifest.Image).GroupBy(one => one.Disk)
+            .Where(series => series.All(one => one.Manifest.Taken > listed.Manifest.Taken && !own.Contains(one)));
+        return laterSeries.SelectMany(series => series)
+            .Where(one => one.Manifest.Disk is null && one.Manifest.Taken <= written)
+            .Where(one => one.Manifest.Alias?.Contains('@', StringComparison.Ordinal) != true).MaxBy(one => one.Manifest.Taken);
+    }
+
+    /// <returns>Null unless the pool still has the volume that was backed up.</returns>
+    bool? IsOfSameDisk(IReadOnlyList<RestoreTarget> domains)
+    {
+        var manifest = backup.Manifest;
+        var image = domains.SelectMany(domain => domain.Volumes).Where(one => one.Image == manifest.Image && one.Disk is not null).ToList();
+        var defined = image.Where(VolumePart.IsTop).FirstOrDefault(top =>
             PortableXml.IsBranchWithoutId(disk) ? IsSameName(top.Alias, disk) : top.Disk == $"{PortableXml.IdOf(disk)}");
-        var source = image.Find(volume => volume.Volume == manifest.Volume) ?? tops.Find(top => top.Alias == manifest.Alias);
-        var hadName = catalog.Of(backup.Disk).Exists(other => IsSameName(other.Manifest.Alias, disk));
-        if (defined is not null && (source is null ? !hadName && IsSameName(defined.Alias, disk) : source.Disk != defined.Disk))
+        if (defined is null || image.Find(volume => volume.Volume == manifest.Volume) is not { } source)
+        {
+            return null;
+        }
+        if (source.Disk != defined.Disk)
         {
             return false;
         }
-        // A branch that was restored without its original has that one's id, and a snapshot's backup is not the disk's.
-        var isAmbiguous = HadSeveralDisks() || manifest.Alias?.Contains('@', StringComparison.Ordinal) == true;
-        return (hadName || defined is not null && source is not null) && !isAmbiguous ? true : null;
+        // A branch inherits the id if its original is deleted, whose snapshot remains, or if it alone is restored in another pool.
+        var mayBeBranch = image.Exists(one => one.Alias?.StartsWith($"{PortableXml.AliasOf(disk)}@", StringComparison.Ordinal) == true)
+            || domains.All(domain => domain.Domain.Domain != manifest.Domain)
+            || !disk.ReadOnly && GuestArchives.In(catalog)
+                .Exists(other => other.Uuid != archive.Uuid && other.BackupsIn(catalog).Contains(backup));
+        return defined.Alias == Alias && !mayBeBranch ? true : null;
     }
-
-    bool HadSeveralDisks() => PortableXml.IsBranchWithoutId(disk)
-        || catalog.All.Any(other => other.Manifest.Image == backup.Manifest.Image && other.Disk != backup.Disk)
-        || !disk.ReadOnly && GuestArchives.In(catalog)
-            .Exists(other => other.Uuid != archive.Uuid && other.BackupsIn(catalog).Contains(backup));
 }

@@ -136,7 +136,8 @@ static class GuestArchives
         {
             var used = left.SelectMany(one => one.Backups).ToHashSet();
             var newest = catalog.All.Where(used.Contains).DistinctBy(one => one.Disk).ToHashSet();
-            var next = left.MaxBy(one => (one.Backups.TrueForAll(newest.Contains), DateOf(one.Archive, catalog)));
+            var next = left.MaxBy(one =>
+                (one.Backups.TrueForAll(newest.Contains), DateOf(one.Archive, catalog), catalog.LastTakenIn(one.Archive.Folder)));
             left.Remove(next);
             yield return next.Archive;
         }

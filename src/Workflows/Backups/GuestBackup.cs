@@ -81,6 +81,22 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)
         && backup.Snapshot != true && (!PortableXml.IsBranchWithoutId(disk) || backup.Alias == PortableXml.AliasOf(disk));
 
+    /// <summary>Chooses the backup of a disk that this run has not saved. A rename may have begun a second series.</summary>
+    /// <param name="backups">In the order of the catalog.</param>
+    /// <param name="alias">The disk's name in the definition, which may be outdated.</param>
+    StoredBackup? NewestOf(List<StoredBackup> backups, string? alias, string folder)
+    {
+        // A copy of the disk in another pool has its id too.
+        var domains = backups.Where(one => one.Disk.Alias == alias).Select(one => one.Manifest.Domain).ToHashSet();
+        domains.UnionWith(context.Domains.All.Select(domain => domain.Local?.Options?.Uuid));
+        bool IsCertain(StoredBackup one) =>
+            one.Disk.Alias == alias || one.Manifest.Disk is not null && domains.Contains(one.Manifest.Domain);
+        bool IsHere(StoredBackup one) => Path.GetFullPath(one.Folder) == folder;
+
+        return backups.GroupBy(one => one.Disk).Select(series => series.MaxBy(IsHere)!)
+            .MaxBy(one => (IsCertain(one), IsHere(one), one.Manifest.Taken));
+    }
+
     /// <summary>A release without archives saves only the disks, and so does a user who is not an admin.</summary>
     void NoteFailure(Refusal failed)
     {
@@ -111,9 +127,8 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         List<ArchivedDisk> entries = [];
         foreach (var disk in poolDisks)
         {
-            // A disk that this run has not saved gets its newest backup.
-            var backup = backups.Where(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null))
-                .MaxBy(one => (IsNew(one), one.Disk.Alias == PortableXml.AliasOf(disk), Path.GetFullPath(one.Folder) == folder));
+            var usable = backups.FindAll(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null));
+            var backup = usable.Find(IsNew) ?? NewestOf(usable, PortableXml.AliasOf(disk), folder);
             if (backup is { Manifest: var manifest })
             {
                 entries.Add(new(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)));

@@ -36,7 +36,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         foreach (var doubtful in DoubtfulBackup.In(stored, archive.Definition, catalog))
         {
             var domains = await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
-            stored = doubtful.Resolve(stored, domains.SelectMany(domain => domain.Volumes), checkpoint is not null, context.Warn);
+            stored = doubtful.Resolve(stored, domains, checkpoint is not null, context.Warn);
         }
         context.Note($"restoring {stored.File}");
         var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(

@@ -7,6 +7,8 @@ namespace OvirtSpm.Workflows.Tests.Backups;
 
 public sealed class DoubtfulBackupTests
 {
+    const string Branch = "b0000000-0000-0000-0000-000000000001";
+
     /// <param name="source">The attributes in the definition. The backup is of 'db'.</param>
     [Theory]
     [InlineData("alias='db' branch='yes'", false, false)]
@@ -25,7 +27,7 @@ public sealed class DoubtfulBackupTests
     }
 
     [Fact]
-    public async Task A_disk_that_the_pool_shows_as_renamed_is_restored_without_a_warning()
+    public async Task A_disk_that_the_pool_shows_as_renamed_needs_no_checkpoint()
     {
         await using var world = await BackupWorld.StartAsync();
         await BackUpAsEarlierReleaseAsync(world, "former", backup => backup);
@@ -55,10 +57,22 @@ public sealed class DoubtfulBackupTests
     }
 
     [Fact]
+    public async Task A_backup_whose_volume_is_gone_stays_restorable_from_a_chosen_checkpoint()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        await BackUpAsEarlierReleaseAsync(world, "vm-0", backup => backup with { Alias = "former", Volume = Branch });
+
+        await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
+        await world.RestoreAsync("vm", "copy", "mon");
+
+        await world.AssertReadsAsync("copy", 1, 1);
+    }
+
+    [Fact]
     public async Task The_backup_of_a_branch_does_not_replace_a_disk_even_from_a_chosen_checkpoint()
     {
         await using var world = await BackupWorld.StartAsync();
-        await BackUpAsEarlierReleaseAsync(world, "vm-0", OfDeletedBranch);
+        await BackUpBranchAsync(world, readOnly: false);
 
         var refused = await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm", "mon"));
 
@@ -69,14 +83,64 @@ public sealed class DoubtfulBackupTests
     public async Task The_backup_of_a_branch_is_left_out_for_a_read_only_disk_that_exists()
     {
         await using var world = await BackupWorld.StartAsync();
-        await BackUpAsEarlierReleaseAsync(world, "vm-0", OfDeletedBranch, readOnly: true);
+        await BackUpBranchAsync(world, readOnly: true);
 
         var source = await GuestSource.FindAsync(new TestCommand(world.Nodes).Context, world.Backups, "vm", null, null);
 
         Assert.Empty(source.Archive.Disks);
     }
 
-    static BackupManifest OfDeletedBranch(BackupManifest backup) => backup with { Alias = "trial", Volume = $"{Guid.AllBitsSet}" };
+    [Fact]
+    public async Task An_archive_that_lists_the_backup_from_before_a_rename_does_not_restore_it_unasked()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        await BackUpAsEarlierReleaseAsync(world, "former", backup => backup with { Alias = "former", Volume = Branch });
+        var outdated = GuestArchives.Read(world.Backups, Assert.Single(world.Catalog.ArchiveFiles));
+        await world.WriteAsync(world.Guests[0]);
+        await world.BackUpAsync(world.Nightly("tue"));
+        var newer = world.Catalog.All.Single(one => one.Manifest.Checkpoint == "tue");
+        await StoreAsync(newer.File, newer.Manifest with { Disk = null, Taken = newer.Manifest.Taken.AddDays(1) });
+        GuestArchives.Write(newer.Folder, outdated);
+
+        await world.RestoreAsync("vm", "copy");
+        await world.RestoreAsync("vm", "monday", "mon");
+        await world.DeleteAsync(world.Guests[0]);
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", null));
+
+        await world.AssertReadsAsync("copy", 2, 1);
+        await world.AssertReadsAsync("monday", 1, 1);
+        Assert.Contains("--disk vm-0 --checkpoint tue", refused.Message);
+    }
+
+    [Fact]
+    public async Task A_new_archive_lists_the_newest_backup_of_a_disk_although_that_has_another_name()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        var guest = await world.AddGuestAsync("vm", 0, 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await world.WriteAsync(guest);
+        await world.BackUpAsync(world.Manual("tue", null, "vm-1"));
+        var (file, newer) = world.Catalog.All.Single(one => one.Manifest.Checkpoint == "tue");
+        await StoreAsync(file, newer with { Alias = "renamed", Series = "second", Taken = newer.Taken.AddDays(1) });
+        // The model's definitions have no aliases, so this gives the older backup the recorded name.
+        var older = world.Catalog.All.Single(one => one.Manifest.Alias == "vm-1");
+        await StoreAsync(older.File, older.Manifest with { Alias = null });
+
+        await world.BackUpAsync(world.Manual("wed", null, "vm-0"));
+
+        var archive = GuestArchives.In(world.Catalog).Single(one => one.Checkpoint == "wed");
+        Assert.Equal(["wed", "tue"], archive.Disks.Select(disk => disk.Checkpoint));
+    }
+
+    static Task StoreAsync(string file, BackupManifest manifest) =>
+        File.WriteAllTextAsync(BackupManifest.PathOf(file), JsonSerializer.Serialize(manifest, WireJson.Options));
+
+    static async Task BackUpBranchAsync(BackupWorld world, bool readOnly)
+    {
+        await BackUpAsEarlierReleaseAsync(world, "vm-0", backup => backup with { Alias = "trial", Volume = Branch }, readOnly);
+        var top = await world.Nodes[0].AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "vm-0" });
+        await world.Nodes[0].AskAsync(new CreateVolumeRequest(Branch, null, 0, "cow", "trial", Parent: top.Parent));
+    }
 
     /// <param name="alias">The name that the archive's definition has for the disk 'vm-0'.</param>
     static async Task BackUpAsEarlierReleaseAsync(
@@ -85,8 +149,7 @@ public sealed class DoubtfulBackupTests
         await world.AddGuestAsync("vm", 0);
         await world.BackUpAsync(world.Nightly("mon"));
         var (file, manifest) = Assert.Single(world.Catalog.All);
-        var json = JsonSerializer.Serialize(change(manifest with { Disk = null }), WireJson.Options);
-        await File.WriteAllTextAsync(BackupManifest.PathOf(file), json);
+        await StoreAsync(file, change(manifest with { Disk = null }));
         var stored = Assert.Single(GuestArchives.In(world.Catalog));
         var archive = GuestArchives.Read(world.Backups, stored.File);
         var source = archive.Definition.Disks[0].Element.Element("source")!;
