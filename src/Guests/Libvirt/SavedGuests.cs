@@ -80,17 +80,19 @@ sealed class SavedGuests(LiveHost host, string folder)
     /// <returns>The volume that a saved guest's disk element stands for now; null if its disk is gone.</returns>
     public VolumeInfo? TopOf(Guid domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all)
     {
-        var map = DiskMap.Of(all);
-        if (DomainDisks.TopOf(disk.WithoutBacking(), all, map) is { } named)
+        var (map, run) = (DiskMap.Of(all), Read(domain));
+        var named = DomainDisks.TopOf(disk.WithoutBacking(), all, map);
+        if (run is not null && run.Tops.TryGetValue(disk.Ids.First(), out var id))
+        {
+            // The volume may have passed to another disk. A guest can stay on it only if it has become a lower layer.
+            return named is null || map.PartOf(named) is DiskPart.Top or DiskPart.Template || !disk.Xml.ReadOnly ? map.FindDisk(id) : named;
+        }
+        if (named is not null || disk.Xml.ReadOnly || DomainDisks.TopOf(disk, all, map) is not { } top)
         {
             return named;
         }
-        if (Read(domain) is { } run && run.Tops.TryGetValue(disk.Ids.First(), out var id))
-        {
-            return map.FindDisk(id);
-        }
-        // A backing volume may lead to another disk. Only a writable one is then refused for having no entry.
-        return disk.Xml.ReadOnly ? null : DomainDisks.TopOf(disk, all, map);
+        // The backing volumes of a deleted branch lead to its original.
+        return disk.Ids.Contains(top.Uuid) || run?.Disks.ContainsKey(map.AddressOf(top)) == true ? top : null;
     }
 
     /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
@@ -213,7 +215,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         var entries = run.Disks.RemoveRange(written.Select(map.AddressOf));
         foreach (var source in sources)
         {
-            Guid[] addresses = [map.AddressOf(source), source.Uuid, map.IdOf(source) ?? source.Uuid];
+            Guid[] addresses = [map.AddressOf(source), source.Uuid, run.Tops.GetValueOrDefault(source.Uuid)];
             var recorded = addresses.Select(entries.GetValueOrDefault).FirstOrDefault(entry => entry is not null);
             if (recorded is not null && recorded != await ContentOfAsync(source, all))
             {

@@ -13,7 +13,8 @@ static class DependentGuests
     public static async Task<IReadOnlyList<DefinedGuestReply>> OnHostAsync(INodeService node, DiskSummary disk)
     {
         var self = node.Status().Name;
-        var volumes = disk.Snapshots.Where(snapshot => snapshot.Disk == disk.Top.Disk).Append(disk.Top).Select(one => one.Volume).ToList();
+        var volumes = disk.Snapshots.Where(snapshot => snapshot.Disk is null || snapshot.Disk == disk.Top.Disk).Append(disk.Top)
+            .Select(one => one.Volume).ToList();
         if (node.Definitions is not { } definitions)
         {
             // A local domain has no records, and its guests name the volumes in their paths. Device-mapper doubles the dashes.
@@ -78,13 +79,23 @@ static class DependentGuests
             .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
         var affected = (await client.AskAsync(new ListVolumesRequest()))
             .Where(one => volume is not null && (one.Volume == volume || one.Parent == volume && !asked.Pull));
-        foreach (var layer in affected)
+        RefuseUsers(readers, affected, "deletion");
+    }
+
+    /// <summary>An NBD element names volumes, so the guest of a deleted disk would start on the branch that is merged into them.</summary>
+    public static async Task RefuseMergeIntoDeletedDiskAsync(ConnectNode connect, string url, VolumeChange change)
+    {
+        // The merge itself reports an unknown volume, or a node that does not answer.
+        var answer = await DomainQuery.AskOneAsync(connect, url, async node =>
         {
-            if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is var (guest, host))
-            {
-                throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
-                    + $"this deletion changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first.");
-            }
+            var upper = await node.AskAsync(new GetVolumeRequest(change.Volume));
+            var disk = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Top.Disk == upper.Disk);
+            var left = disk?.Snapshots.Where(one => one.Disk is null && (one.Volume == upper.Parent || change is VolumeChange.Collapse));
+            return left?.Any() == true ? new { Layers = left, (await InPoolAsync(connect, node, disk!.Top.Volume)).Guests } : null;
+        }, UsersTimeout);
+        if (answer.Value is { } found)
+        {
+            RefuseUsers(found.Guests, found.Layers, "merge");
         }
     }
 
@@ -101,6 +112,18 @@ static class DependentGuests
         {
             throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
                 + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
+        }
+    }
+
+    static void RefuseUsers(List<DefinedGuestReply> guests, IEnumerable<VolumeReply> layers, string operation)
+    {
+        foreach (var layer in layers)
+        {
+            if (guests.Find(one => one.Snapshots?.Contains(layer.Volume) == true) is var (guest, host))
+            {
+                throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
+                    + $"this {operation} changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first.");
+            }
         }
     }
 }
