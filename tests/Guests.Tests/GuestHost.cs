@@ -29,6 +29,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     readonly Guid machine = RandomIdentity.Guid(world.Choice);
     readonly Dictionary<string, INbdExport> exports = [];
     readonly List<Action> onKill = [];
+    readonly List<long> unreadable = [];
     (HostNode Node, NodeService Service)? running;
 
     public string Address => $"http://host{id}";
@@ -53,7 +54,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public bool IsWriter => Written.Any();
 
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
-        && node.Leader.Route() is not LeaderRoute.None;
+        && node.Leader.Route() is not LeaderRoute.None && unreadable is [];
 
     public string SavedFolder => $"{directory}/saved";
 
@@ -76,6 +77,18 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         onKill.ForEach(act => act());
         onKill.Clear();
         world.After(500, Start);
+    }
+
+    /// <summary>The next node cannot read the volumes' leases for a while, and so postpones those that are writable.</summary>
+    public void KillNodeDuringOutage()
+    {
+        var probe = world.Lun.OpenAgain();
+        var domain = PoolDomain.OpenAsync(probe).Result;
+        var volumes = TestDomain.VolumesAsync(world.Lun).Result;
+        probe.BeforeRead = unreadable.Add;
+        Task.WaitAll(volumes.Select(volume => VolumeLease.WasHeldAsync(domain, volume.Slot!.Value, id)));
+        world.After(30_000, unreadable.Clear);
+        KillNode();
     }
 
     public ScriptedQemu StartQemu(string status)
@@ -150,6 +163,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     {
         var lun = world.Lun.OpenAgain();
         lun.BeforeWrite = (lane, offset) => lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
+        lun.BeforeRead = offset => _ = unreadable.Contains(offset) ? throw new IOException("no path") : 0;
         onKill.Add(lun.UnlockAll);
         var meter = new Meter("test");
         meter.Dispose();

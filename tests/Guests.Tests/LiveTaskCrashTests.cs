@@ -9,10 +9,10 @@ public sealed class LiveTaskCrashTests
 
     public static TheoryData<string> Victims => ["node", "SPM", "QEMU"];
 
-    [Theory, MemberData(nameof(Victims))]
+    [Theory, MemberData(nameof(Victims)), InlineData("node and LUN")]
     public void A_snapshot_survives_a_crash_at_each_step(string victim) => Run(victim, [], Snapshot, chain => chain.Count == 2);
 
-    [Theory, MemberData(nameof(Victims))]
+    [Theory, MemberData(nameof(Victims)), InlineData("node and LUN")]
     public void A_merge_survives_a_crash_at_each_step(string victim) =>
         Run(victim, [Snapshot], new GuestWork.Merge("s1"), chain => chain.Count == 1);
 
@@ -33,7 +33,13 @@ public sealed class LiveTaskCrashTests
                 world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(next with { Disks = ["db"] })));
                 if (next == work)
                 {
-                    world.CrashAt(step, victim switch { "node" => world.Source.KillNode, "SPM" => world.Spm.KillNode, _ => qemu.Kill });
+                    world.CrashAt(step, victim switch
+                    {
+                        "node" => world.Source.KillNode,
+                        "node and LUN" => world.Source.KillNodeDuringOutage,
+                        "SPM" => world.Spm.KillNode,
+                        _ => qemu.Kill,
+                    });
                 }
                 world.Settle();
             }

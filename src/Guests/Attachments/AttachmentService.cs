@@ -82,6 +82,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     /// <param name="chain">The disk's volumes, from the top down.</param>
     public async Task<Attachment> AttachAsync(AttachOrder order, IReadOnlyList<VolumeInfo> chain)
     {
+        host.RefusePostponed(chain);
         var top = chain[0];
         var wanted = new Attachment(order.Disk, top.Uuid, order.Guest, order.ReadOnly ? AttachmentState.Reader : AttachmentState.Writer)
         {
@@ -329,6 +330,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     async Task EndAsync(Attachment attachment)
     {
         var top = DiskMap.Of(await host.Volumes.ReadAsync()).FindAddress(attachment.Disk);
+        host.RefusePostponed(top is null ? [] : [top]);
         var others = list.All.FindAll(other => other.Disk == attachment.Disk && other.Start != attachment.Start);
         var staysActive = attachment is { WasActive: true, State: AttachmentState.Writer or AttachmentState.Reader } || others.Count > 0;
         if (!staysActive && top is not null && (await host.Volumes.DisksAsync()).Contains(top.Uuid))
@@ -375,6 +377,6 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     }
 
     /// <summary>Removes links to inactive volumes, which can remain because the directory survives a reboot.</summary>
-    public void PruneLinks() => host.Links.Prune((name, id, isLink) =>
-        !isLink || (DiskLinks.Parse(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
+    public void PruneLinks() => host.Links.Prune((name, id, isLink) => !isLink || host.Volumes.IsPostponed(id)
+        || (DiskLinks.Parse(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
 }

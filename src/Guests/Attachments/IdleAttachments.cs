@@ -45,7 +45,8 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
         {
             await host.Guests.ForgetAtAsync(guest.Key);
         }
-        while (disks.IsReady && disks.List.All.Exists(one => one is { HasEnded: true, IsCovered: false }))
+        while (disks.IsReady
+            && disks.List.All.Exists(one => one is { HasEnded: true, IsCovered: false } && !host.Volumes.IsPostponed(one.Volume)))
         {
             await host.PauseAsync(Poll);
         }

@@ -124,7 +124,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 Start("ids", "the ids of attached disks cannot be checked", ReplaceFormerIdsAsync);
             }
-            foreach (var one in disks.List.All)
+            foreach (var one in disks.List.All.Where(one => !host.Volumes.IsPostponed(one.Volume)))
             {
                 if (one.IsLeaving)
                 {

@@ -9,6 +9,9 @@ interface ILiveVolumes
     /// <summary>Whether the activations from before the node's restart have been restored.</summary>
     bool IsRestored { get; }
 
+    /// <summary>Whether a volume was active before the node's restart, and waits for its device. No guest's path resolves to it.</summary>
+    bool IsPostponed(Guid volume) => false;
+
     /// <summary>Whether guests open volumes as files, so that their I/O bypasses this node.</summary>
     bool AreFiles { get; }
 
@@ -83,7 +86,7 @@ interface ILiveVolumes
 
     IGuestVolumes GuestVolumes { get; }
 
-    /// <summary>Whether a program has this active volume open.</summary>
+    /// <summary>Whether a program has this active volume open. A postponed one counts as open.</summary>
     Task<bool> IsOpenAsync(Guid volume);
 
     /// <summary>G7: a value that differs after the volume was written to; null for an image that has no data of its own.</summary>

@@ -31,6 +31,16 @@ sealed record LiveHost(
     /// <summary>The active volume that QEMU reaches by a path.</summary>
     public Guid? VolumeAt(string path) => Volumes.At(Links.Resolve(path));
 
+    /// <exception cref="Refusal">One of the volumes is not served yet, so nothing shows whether a guest uses it.</exception>
+    public void RefusePostponed(IEnumerable<VolumeInfo> volumes)
+    {
+        if (volumes.FirstOrDefault(volume => Volumes.IsPostponed(volume.Uuid)) is { } waiting)
+        {
+            throw Refusal.Unavailable(
+                $"volume {waiting.Alias ?? waiting.Name} stays active until this host can read its device again. See 'spm status'.");
+        }
+    }
+
     /// <summary>Cancelled when the node stops. Tasks are then interrupted, and resumed after its restart.</summary>
     public CancellationToken Ending { get; set; }
 

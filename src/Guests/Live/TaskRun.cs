@@ -89,6 +89,8 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         var all = await host.Volumes.ReadAsync();
         var pool = new TaskVolumes([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
+        var disks = involved.Concat(all.Where(volume => task.Note.Disks.Contains(volume.Uuid)));
+        host.RefusePostponed(disks.SelectMany(volume => SnapshotList.ChainOf(volume, all).Concat(SnapshotList.Above(volume, all))));
         var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
         hasLostGuest = guest is null;
         if (guest is not null)

@@ -13,6 +13,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 {
     public bool IsRestored => activator.Restorer.HasRestored;
 
+    public bool IsPostponed(Guid volume) => activator.Restorer.Postponed.Contains(volume);
+
     public bool AreFiles => false;
 
     public required IGuestVolumes GuestVolumes { get; init; }
@@ -77,7 +79,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task CloseAsync(Guid volume, Guid? formerChild = null) => chains.CloseAsync(volume, formerChild);
 
-    public async Task<bool> IsOpenAsync(Guid volume) => activator.Find(volume) is { Export.IsClosed: false } there && (await there.Served.UsersAsync(TimeSpan.Zero)).Count > 0;
+    public async Task<bool> IsOpenAsync(Guid volume) => IsPostponed(volume)
+        || activator.Find(volume) is { Export.IsClosed: false } there && (await there.Served.UsersAsync(TimeSpan.Zero)).Count > 0;
 
     /// <remarks>
     /// The version includes the slot's generation, because an offline merge changes the contents without renewing the write stamp.

@@ -1,0 +1,24 @@
+using OvirtSpm.Guests.Attachments;
+
+namespace OvirtSpm.Guests.Tests;
+
+public sealed class PostponedVolumeTests
+{
+    [Fact]
+    public void An_attachment_lasts_until_its_volume_is_served_again_and_can_be_deactivated()
+    {
+        using var world = GuestWorld.Started();
+        var (host, disk) = (world.Source, Guid.Parse(GuestWorld.Disk));
+        world.Await(host.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+        host.Attachments!.List.Put(new Attachment(disk, disk, "", AttachmentState.Writer));
+        host.KillNodeDuringOutage();
+        world.RunUntil(() => host.Attachments is { IsReady: true } disks && disks.Host.Volumes.IsPostponed(disk), "the restart");
+
+        var refused = Assert.Throws<Refusal>(() => world.Await(host.CallAsync(node => node.Attachments!.DetachAsync("db"))));
+        world.RunUntil(() => host.IsWriter && host.IsIdle, "the volume");
+        world.Await(host.CallAsync(node => node.Attachments!.DetachAsync("db")));
+
+        Assert.Contains("stays active", refused.Message);
+        Assert.Empty(host.Active);
+    }
+}
