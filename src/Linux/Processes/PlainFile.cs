@@ -19,7 +19,7 @@ static unsafe class PlainFile
 
     /// <summary>Creates a file in a folder that is not a link either, and takes the same lock as <see cref="FileShare.None"/>.</summary>
     /// <returns>Null if another process holds the lock.</returns>
-    public static FileStream? TryLock(string folder, string name)
+    public static IDisposable? TryLock(string folder, string name)
     {
         using var parent = OpenAny(Libc.AT_FDCWD, folder, folder, Libc.O_RDONLY);
         var file = Open((int)parent.DangerousGetHandle(), name, Path.Combine(folder, name), Libc.O_RDWR | O_CREAT);
@@ -29,7 +29,7 @@ static unsafe class PlainFile
             file.Dispose();
             return null;
         }
-        return new FileStream(file, FileAccess.ReadWrite);
+        return new HeldLock(file);
     }
 
     /// <summary>Unlike <see cref="Path.Exists"/>, this does not take an I/O error for a missing file.</summary>
@@ -93,4 +93,19 @@ static unsafe class PlainFile
     static Refusal IsLink(string path) => Refusal.Damaged($"{path} is a symbolic link, which is not followed. Remove or replace it.");
 
     static Refusal IsSpecial(string path) => Refusal.Damaged($"{path} is not a regular file. Remove or replace it.");
+
+    /// <summary>Closing the file is not enough: a child that another thread is starting shares the lock until it calls exec.</summary>
+    sealed class HeldLock(SafeFileHandle file) : IDisposable
+    {
+        const int LOCK_UN = 8;
+
+        public void Dispose()
+        {
+            if (!file.IsClosed)
+            {
+                _ = Libc.flock((int)file.DangerousGetHandle(), LOCK_UN);
+                file.Dispose();
+            }
+        }
+    }
 }

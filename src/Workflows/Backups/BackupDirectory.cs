@@ -36,7 +36,7 @@ static class BackupDirectory
     }
 
     /// <summary>One lock per disk, because all hosts may write to one directory at the same time.</summary>
-    public static FileStream Lock(string directory, string image)
+    public static IDisposable Lock(string directory, string image)
     {
         var folder = Directory.CreateDirectory(Path.Combine(directory, ".locks"), BackupFolder.Private);
         return PlainFile.TryLock(folder.FullName, $"{Guid.Parse(image)}")

@@ -140,7 +140,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
 
     async Task PruneAsync(BackedUpDisk disk, int keep, bool isDryRun, List<BackupListEntry> pruned)
     {
-        await using var locked = isDryRun ? null : BackupDirectory.Lock(catalog.Location, disk.Image);
+        using var locked = isDryRun ? null : BackupDirectory.Lock(catalog.Location, disk.Image);
         var current = catalog.Reread([disk.Image]);
         var entries = current.SeriesOf(disk).ToDictionary(one => one.File, one => EntryOf(one, null));
         var (deleted, damage) = await new BackupPruning(context, keep, isDryRun).RunAsync(current, disk);

@@ -287,7 +287,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
 
     async Task WithLocksAsync(List<BackupDisk> group, Func<Task> act)
     {
-        List<FileStream> locks = [];
+        List<IDisposable> locks = [];
         try
         {
             foreach (var image in group.Select(disk => disk.Top.Image).Distinct())
