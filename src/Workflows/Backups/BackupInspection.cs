@@ -50,7 +50,8 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         [
             .. unsaved.Select(target => $"{target} of guest '{stored.Name}' is not in the backup"), .. losses,
             .. DoubtfulBackup.In(usable, definition, catalog).Select(doubtful => doubtful.Warning),
-            .. new[] { archive.FirmwareWarning }.OfType<string>(), .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
+            .. new[] { usable.AgeWarning(catalog), archive.FirmwareWarning }.OfType<string>(),
+            .. FirmwareFiles.Unlocated(definition), .. HostReferences.Of(definition),
         ]) { Missing = unsaved, Losses = losses, FirmwareFault = archive.FirmwareFault };
     }
 

@@ -1,11 +1,13 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>A backup of the same image as a disk in a guest's archive, but with another name: the renamed disk's, or a branch's.</summary>
 /// <remarks>
 /// Version 1.1.0 recorded no disk ids. Its archive lists a backup with the name in the definition, however old, or else any of the image.
+/// A restore never substitutes a backup: deletions and merges change which disk a volume belongs to, so the pool can mislead.
 /// </remarks>
 /// <param name="listed">The backup that the archive lists.</param>
 /// <param name="backup">That one, or a newer one that the archive has passed over.</param>
@@ -15,7 +17,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         ? $"{Mismatch}. Unless the disk was renamed, that is the content of another disk, so use another backup"
         : $"{Subject} from checkpoint '{listed.Manifest.Checkpoint}'. If it was renamed to '{Alias}', that content is outdated, and "
             + $"'spm backup restore {Shell.Word(catalog.Location)} --disk {Shell.Word(Alias ?? backup.Manifest.Image)} "
-            + $"--checkpoint {Shell.Word(backup.Manifest.Checkpoint)}' restores the newer one as a separate disk";
+            + $"--checkpoint {Shell.Word(backup.Manifest.Checkpoint)} --in-place --name DISK' gives the restored disk the newer one";
 
     bool IsListed => listed == backup;
 
@@ -31,10 +33,9 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
            join disk in definition.Disks on entry.Target equals disk.Target
            let listed = archive.BackupOf(entry, catalog)
            where listed is not null
-           let isOwn = !MayBeOfOtherDisk(listed.Manifest, disk) || !PortableXml.IsBranchWithoutId(disk)
+           let hadName = !PortableXml.IsBranchWithoutId(disk) && !MayBeSnapshot(listed)
                && catalog.Of(listed.Disk).Exists(other => IsSameName(other.Manifest.Alias, disk))
-           let backup = isOwn ? PassedOver(listed, archive, catalog) : listed
-           where backup is not null
+           from backup in hadName || !MayBeOfOtherDisk(listed.Manifest, disk) ? PassedOver(listed, archive, catalog) : [listed]
            select new DoubtfulBackup(catalog, archive, disk, listed, backup),
     ];
 
@@ -46,72 +47,60 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         return !isProven && !IsSameName(backup.Alias, disk);
     }
 
-    /// <summary>Decides which backup a restore uses for the disk.</summary>
+    /// <summary>Lets a restore continue with the listed backup, or refuses it.</summary>
     /// <param name="isChosen">The user has named the checkpoint. If the pool shows nothing, the archive then counts as it is.</param>
     /// <exception cref="Refusal">The guest would get another disk's content or outdated content, or might.</exception>
-    public StoredArchive Resolve(StoredArchive usable, IReadOnlyList<RestoreTarget> domains, bool isChosen, Action<string> warn)
+    public async Task CheckAsync(WorkflowContext context, IReadOnlyList<RestoreTarget> domains, bool isChosen)
     {
-        var manifest = backup.Manifest;
-        switch (IsOfSameDisk(domains))
+        var image = domains.SelectMany(domain => domain.Volumes).Where(volume => volume.Image == backup.Manifest.Image).ToList();
+        var defined = image.Where(VolumePart.IsTop).FirstOrDefault(top =>
+            PortableXml.IsBranchWithoutId(disk) ? IsSameName(top.Alias, disk) : top.Disk == $"{PortableXml.IdOf(disk)}");
+        var source = image.Find(volume => volume.Volume == backup.Manifest.Volume);
+        var isOtherDisk = defined is not null && source?.Disk is not null && source.Disk != defined.Disk;
+        if (isOtherDisk && !IsListed)
         {
-            case true:
-                warn($"{Subject}, which the pool has as '{Alias}', so it gets that disk's backup from checkpoint '{manifest.Checkpoint}'");
-                var own = new ArchivedDisk(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File));
-                return usable with { Disks = [.. usable.Disks.Select(entry => entry.Target == own.Target ? own : entry)] };
-            case false when !IsListed:
-                return usable;
-            case false when disk.ReadOnly:
-                warn($"{Mismatch}, which is another disk and is not restored");
-                return usable with { Disks = [.. usable.Disks.Where(entry => entry.Target != disk.Target)] };
-            case false:
-                throw Refusal.Conflict($"{Mismatch}, which is another disk. Nothing was restored. Select another backup with "
-                    + "--checkpoint, or restore single disks with 'spm backup restore'.");
-            case null when isChosen:
-                warn(Warning);
-                return usable;
-            default:
-                throw Refusal.Conflict($"{Warning}. Nothing was restored. To restore the archive as it is, add "
-                    + $"'--checkpoint {Shell.Word(archive.Checkpoint)}'.");
+            return;
         }
+        if (isOtherDisk && !disk.ReadOnly)
+        {
+            throw Refusal.Conflict($"{Mismatch}, which is another disk. Nothing was restored. Select another backup with --checkpoint, or "
+                + "restore single disks with 'spm backup restore'.");
+        }
+        // A branch inherits the id of its deleted original, so the snapshots' names and the guest's definition must agree too.
+        var looksRenamed = IsListed && !isOtherDisk && source is not null && defined is not null && defined.Alias == Alias
+            && image.TrueForAll(one => one.Disk is not null && one.Disk != defined.Disk || one.Alias?.Split('@')[0] == Alias);
+        if (!isChosen && !(looksRenamed && await IsGuestsDiskAsync(context, domains, defined!)))
+        {
+            throw Refusal.Conflict(
+                $"{Warning}. Nothing was restored. To restore the archive as it is, add '--checkpoint {Shell.Word(archive.Checkpoint)}'.");
+        }
+        context.Warn(Warning);
     }
 
     static bool IsSameName(string? alias, DomainDisk disk) => PlainText.Xml(alias ?? "") == (PortableXml.AliasOf(disk) ?? "");
 
-    /// <summary>A disk that was renamed and snapshotted between two backups begins a second series, and the first one ends.</summary>
-    static StoredBackup? PassedOver(StoredBackup listed, StoredArchive archive, BackupCatalog catalog)
+    static bool MayBeSnapshot(StoredBackup one) => one.Manifest.Alias?.Contains('@', StringComparison.Ordinal) == true;
+
+    /// <summary>A disk that was renamed and snapshotted between two backups begins another series.</summary>
+    /// <returns>The last backup of each other series that 1.1.0 took between the listed one and the archive.</returns>
+    static IEnumerable<StoredBackup> PassedOver(StoredBackup listed, StoredArchive archive, BackupCatalog catalog)
     {
-        if (listed.Folder == archive.Folder)
+        // Only a manual checkpoint can be written twice.
+        if (listed.Folder == archive.Folder && listed.IsAutomatic)
         {
-            return null;
+            return [];
         }
-        var (written, own) = (catalog.LastTakenIn(archive.Folder), archive.BackupsIn(catalog));
-        var laterSeries = catalog.All.Where(one => one.Manifest.Image == listed.Manifest.Image).GroupBy(one => one.Disk)
-            .Where(series => series.All(one => one.Manifest.Taken > listed.Manifest.Taken && !own.Contains(one)));
-        return laterSeries.SelectMany(series => series)
-            .Where(one => one.Manifest.Disk is null && one.Manifest.Taken <= written)
-            .Where(one => one.Manifest.Alias?.Contains('@', StringComparison.Ordinal) != true).MaxBy(one => one.Manifest.Taken);
+        var written = catalog.LastTakenIn(archive.Folder);
+        return catalog.All.Where(one => one.Manifest.Image == listed.Manifest.Image && one.Disk != listed.Disk && one.Manifest.Disk is null)
+            .Where(one => one.Manifest.Taken > listed.Manifest.Taken && one.Manifest.Taken <= written && !MayBeSnapshot(one))
+            .DistinctBy(one => one.Disk).Except(archive.BackupsIn(catalog));
     }
 
-    /// <returns>Null unless the pool still has the volume that was backed up.</returns>
-    bool? IsOfSameDisk(IReadOnlyList<RestoreTarget> domains)
+    async Task<bool> IsGuestsDiskAsync(WorkflowContext context, IReadOnlyList<RestoreTarget> domains, VolumeReply top)
     {
-        var manifest = backup.Manifest;
-        var image = domains.SelectMany(domain => domain.Volumes).Where(one => one.Image == manifest.Image && one.Disk is not null).ToList();
-        var defined = image.Where(VolumePart.IsTop).FirstOrDefault(top =>
-            PortableXml.IsBranchWithoutId(disk) ? IsSameName(top.Alias, disk) : top.Disk == $"{PortableXml.IdOf(disk)}");
-        if (defined is null || image.Find(volume => volume.Volume == manifest.Volume) is not { } source)
-        {
-            return null;
-        }
-        if (source.Disk != defined.Disk)
-        {
-            return false;
-        }
-        // A branch inherits the id if its original is deleted, whose snapshot remains, or if it alone is restored in another pool.
-        var mayBeBranch = image.Exists(one => one.Alias?.StartsWith($"{PortableXml.AliasOf(disk)}@", StringComparison.Ordinal) == true)
-            || domains.All(domain => domain.Domain.Domain != manifest.Domain)
-            || !disk.ReadOnly && GuestArchives.In(catalog)
-                .Exists(other => other.Uuid != archive.Uuid && other.BackupsIn(catalog).Contains(backup));
-        return defined.Alias == Alias && !mayBeBranch ? true : null;
+        var home = domains.First(domain => domain.Volumes.Contains(top));
+        await using var node = context.Connect(home.Url!);
+        var users = await GuestLookup.ReadAsync(context, node, DiskSummary.Of(home.Volumes));
+        return users.Any(user => user.Uuid == archive.Uuid && user.Disks.Any(used => used.Volume == top.Volume));
     }
 }

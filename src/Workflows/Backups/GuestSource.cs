@@ -36,7 +36,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         foreach (var doubtful in DoubtfulBackup.In(stored, archive.Definition, catalog))
         {
             var domains = await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
-            stored = doubtful.Resolve(stored, domains, checkpoint is not null, context.Warn);
+            await doubtful.CheckAsync(context, domains, isChosen: checkpoint is not null);
         }
         context.Note($"restoring {stored.File}");
         var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
@@ -74,6 +74,10 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         if (await GuestArchives.DiskProblemAsync(stored, catalog, readsData: true, context.Stop) is { } problem)
         {
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
+        }
+        if (stored.AgeWarning(catalog) is { } age)
+        {
+            context.Warn(age);
         }
         WarnOfInstants();
         if (archive.FirmwareWarning is { } fault)

@@ -57,5 +57,14 @@ sealed record StoredArchive(string File, string Name, Guid Uuid, IReadOnlyList<A
     /// <returns>The time of its newest backup; null if none exists.</returns>
     public DateTimeOffset? TakenIn(BackupCatalog catalog) => BackupsIn(catalog).Max(backup => (DateTimeOffset?)backup.Manifest.Taken);
 
+    /// <summary>Version 1.1.0 wrote an archive for any backup of a disk's image, even if it then listed only older ones.</summary>
+    public string? AgeWarning(BackupCatalog catalog)
+    {
+        var backups = BackupsIn(catalog);
+        return backups is [] || backups.Count < Disks.Count || backups.Exists(backup => backup.Folder == Folder) ? null
+            : $"checkpoint '{Checkpoint}' has only the definition and firmware state of guest '{Name}'. Its disks are older: they are from "
+                + $"{TakenIn(catalog)!.Value.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC";
+    }
+
     sealed record Index(IReadOnlyList<ArchivedDisk>? Disks);
 }

@@ -27,7 +27,7 @@ public sealed class DoubtfulBackupTests
     }
 
     [Fact]
-    public async Task A_disk_that_the_pool_shows_as_renamed_needs_no_checkpoint()
+    public async Task A_renamed_disk_needs_no_checkpoint_while_its_guest_has_it()
     {
         await using var world = await BackupWorld.StartAsync();
         await BackUpAsEarlierReleaseAsync(world, "former", backup => backup);
@@ -35,7 +35,8 @@ public sealed class DoubtfulBackupTests
         await world.RestoreAsync("vm", "copy");
 
         await world.AssertReadsAsync("copy", 1, 1);
-        Assert.DoesNotContain(world.Notes, note => note.Contains("another disk"));
+        world.Guests.RemoveAt(0);
+        await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "second"));
     }
 
     [Theory]
@@ -80,14 +81,14 @@ public sealed class DoubtfulBackupTests
     }
 
     [Fact]
-    public async Task The_backup_of_a_branch_is_left_out_for_a_read_only_disk_that_exists()
+    public async Task The_backup_of_a_branch_is_not_restored_unasked_for_a_read_only_disk()
     {
         await using var world = await BackupWorld.StartAsync();
         await BackUpBranchAsync(world, readOnly: true);
 
-        var source = await GuestSource.FindAsync(new TestCommand(world.Nodes).Context, world.Backups, "vm", null, null);
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
 
-        Assert.Empty(source.Archive.Disks);
+        Assert.Contains("has the backup of 'trial'", refused.Message);
     }
 
     [Fact]
@@ -102,13 +103,11 @@ public sealed class DoubtfulBackupTests
         await StoreAsync(newer.File, newer.Manifest with { Disk = null, Taken = newer.Manifest.Taken.AddDays(1) });
         GuestArchives.Write(newer.Folder, outdated);
 
-        await world.RestoreAsync("vm", "copy");
-        await world.RestoreAsync("vm", "monday", "mon");
-        await world.DeleteAsync(world.Guests[0]);
-        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", null));
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
+        await world.RestoreAsync("vm", "copy", "tue");
 
-        await world.AssertReadsAsync("copy", 2, 1);
-        await world.AssertReadsAsync("monday", 1, 1);
+        await world.AssertReadsAsync("copy", 1, 1);
+        Assert.Contains(world.Notes, note => note.Contains("Its disks are older"));
         Assert.Contains("--disk vm-0 --checkpoint tue", refused.Message);
     }
 
