@@ -81,7 +81,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         foreach (var disk in domain.Disks.Where(disk => MayBeInPool(disk) || byPath.ContainsKey(disk)))
         {
             var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, map) : null;
-            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.TopOf(own, all, map) : null;
+            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.VolumeOf(own, all, map) : null;
             yield return new UsedDiskReply(disk.Target, disk.ReadOnly, top?.Name);
         }
     }

@@ -80,6 +80,10 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         return null;
     }
 
+    /// <summary>Like <see cref="TopOf"/>, but for an NBD reader of a deleted disk, the volume that a branch has kept.</summary>
+    public static VolumeInfo? VolumeOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null) =>
+        TopOf(disk, all, disks) ?? (SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null);
+
     /// <summary>Like <see cref="TopOf"/>, for a writable NBD element that may have the sockets of the disk's former domain.</summary>
     public static VolumeInfo? TopBehindSockets(DomainDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
     {

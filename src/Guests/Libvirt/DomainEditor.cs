@@ -70,7 +70,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             && all.All(one => one.Alias != reference);
         var top = isTarget ? null : VolumeLookup.FindDisk(reference, all);
         PoolDisk? In(DomainXml? domain) => domain is null ? null : poolDisks.Of(domain)
-            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid);
+            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.VolumeOf(disk, all)?.Uuid == top.Uuid);
 
         var found = In(live) ?? In(stored) ?? throw Refusal.NotFound(
             $"domain '{live.Name}' has no disk '{reference}' of this pool. 'virsh domblklist' shows its disks.");

@@ -60,7 +60,8 @@ sealed partial class LibvirtGuests
             // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
             await saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume) && !host.Volumes.IsPostponed(one.Volume)
+        var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume)
+            && !host.Volumes.IsPostponed(one.Volume)
             && one is { HasEnded: false, Peer: null, State: AttachmentState.Writer or AttachmentState.Reader } && !disks.IsInTask(one));
         if (missing.IsEmpty || plugging.CurrentCount == 0)
         {

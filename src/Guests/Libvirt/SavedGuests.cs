@@ -87,12 +87,8 @@ sealed class SavedGuests(LiveHost host, string folder)
             // The volume may have passed to another disk. A guest can stay on it only if it has become a lower layer.
             return named is null || map.PartOf(named) is DiskPart.Top or DiskPart.Template || !disk.Xml.ReadOnly ? map.FindDisk(id) : named;
         }
-        if (named is not null || disk.Xml.ReadOnly || DomainDisks.TopOf(disk, all, map) is not { } top)
-        {
-            return named;
-        }
-        // The backing volumes of a deleted branch lead to its original.
-        return disk.Ids.Contains(top.Uuid) || run?.Disks.ContainsKey(map.AddressOf(top)) == true ? top : null;
+        // A backing volume may lead to another disk. Only a writable one is then refused for having no entry.
+        return disk.Xml.ReadOnly ? named : DomainDisks.TopOf(disk, all, map);
     }
 
     /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
@@ -313,7 +309,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         public Run With(VolumeInfo source, DiskMap map, string content) => this with
         {
             Disks = Disks.SetItem(map.AddressOf(source), content),
-            Tops = map.PartOf(source) == DiskPart.Top ? Tops.SetItem(source.Uuid, map.AddressOf(source)) : Tops,
+            Tops = map.PartOf(source) == DiskPart.Top ? Tops.SetItem(source.Uuid, map.AddressOf(source)) : Tops.Remove(source.Uuid),
         };
     }
 }

@@ -119,10 +119,13 @@ static class DependentGuests
     {
         foreach (var layer in layers)
         {
-            if (guests.Find(one => one.Snapshots?.Contains(layer.Volume) == true) is var (guest, host))
+            if (guests.Find(one => one.Snapshots?.Contains(layer.Volume) == true) is (var guest, var host) { State: var state })
             {
+                var saved = state != GuestUserReply.Saved ? ""
+                    : $" Before that, resume the guest, or discard its memory with 'virsh managedsave-remove {Shell.Word(guest)}'.";
                 throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
-                    + $"this {operation} changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first.");
+                    + $"this {operation} changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first."
+                    + saved);
             }
         }
     }
