@@ -21,4 +21,20 @@ public sealed class PostponedVolumeTests
         Assert.Contains("stays active", refused.Message);
         Assert.Empty(host.Active);
     }
+
+    [Fact]
+    public void A_snapshot_of_a_whole_guest_is_refused_for_its_postponed_disk()
+    {
+        using var world = GuestWorld.Started();
+        var (host, disk) = (world.Source, Guid.Parse(GuestWorld.Disk));
+        world.Await(host.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
+        host.StartQemu("running");
+        host.KillNodeDuringOutage();
+        world.RunUntil(() => host.Attachments?.Host is { Membership.IsValid: true } live && live.Volumes.IsPostponed(disk), "the restart");
+        var snapshot = new GuestWork.Snapshot("s1", Quiesce: "off") { Guest = "vm" };
+
+        var refused = Assert.Throws<Refusal>(() => world.Await(host.CallAsync(node => node.GuestTasks!.BeginAsync(snapshot))));
+
+        Assert.Contains("db stays active", refused.Message);
+    }
 }

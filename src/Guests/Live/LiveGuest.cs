@@ -54,6 +54,13 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     public async Task<IReadOnlyList<LiveDisk>> DisksAsync(IReadOnlyList<VolumeInfo> named, IReadOnlyList<VolumeInfo> all)
     {
         var graph = await GraphAsync();
+        if (named.Count == 0)
+        {
+            // A postponed disk would be left out like one that is not in the pool. Device-mapper doubles the hyphens in a name.
+            var paths = graph.Images.Where(image => !image.ReadOnly).Select(image => host.Links.Resolve(image.Path));
+            var text = string.Join('\n', paths).Replace("--", "-", StringComparison.Ordinal);
+            host.RefusePostponed(all.Where(volume => text.Contains(volume.Name, StringComparison.Ordinal)));
+        }
         var chains = named.Count > 0
             ? named.Select(volume => ChainWith(graph, volume.Uuid) ?? throw Refusal.Conflict($"guest '{Name}' does not have volume {volume.Name} open through this node."))
             : graph.Chains.Where(chain => !chain.Images[0].ReadOnly && chain.Images.Any(image => VolumeOf(image) is not null)).DistinctBy(chain => chain.Images[0].Node);

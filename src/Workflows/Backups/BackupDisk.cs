@@ -11,6 +11,10 @@ sealed record BackupDisk(DomainSurvey Domain, VolumeReply Top, string? WatchedAs
 
     public bool IsWrittenHere => Domain.IsWrittenHere(Top);
 
+    /// <summary>Also true while the disk waits for its LUN. No other host saves it then, so its backup has to fail here.</summary>
+    public bool IsHeldHere =>
+        IsWrittenHere || ActiveHost.Of(Top).Any(user => user.HostId == Domain.Status.HostId && user.Use == ActiveHost.Write);
+
     /// <summary>The guests that this host runs, defines, or was the last to run.</summary>
     public IEnumerable<GuestUserReply> OwnGuests =>
         Guests.Where(guest => guest.Libvirt is not null || (guest.Host ?? Domain.Status.Name) == Domain.Status.Name);

@@ -43,7 +43,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
         if (disks.Exists(disk => disk.IsWrittenHere && disk.WatchedAs == name))
         {
             // The node of a local domain watches no guest, and QEMU can open its disks without an activation.
-            var open = disks.Where(disk => disk.IsWrittenHere || LocalDomain.Is(disk.Domain.Status.Kind));
+            var open = disks.Where(disk => disk.IsHeldHere || LocalDomain.Is(disk.Domain.Status.Kind));
             return new([.. open.Where(disk => (disk.WatchedAs ?? name) == name)], []);
         }
         var host = domains[0].Status.Name;
@@ -139,7 +139,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
         {
             return new(disk, SkipReason.ContainerTree);
         }
-        if (disk.IsWrittenHere)
+        if (disk.IsHeldHere)
         {
             return null;
         }

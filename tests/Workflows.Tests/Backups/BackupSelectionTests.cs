@@ -10,6 +10,7 @@ public sealed class BackupSelectionTests
 
     [Theory]
     [InlineData("written here", null)]
+    [InlineData("waits for its LUN", null)]
     [InlineData("stopped guest", null)]
     [InlineData("backed up here", null)]
     [InlineData("renamed and snapshotted", null)]
@@ -35,6 +36,7 @@ public sealed class BackupSelectionTests
             "template" => db with { Role = "template", Part = VolumePart.Template },
             "tree" => db with { Format = "tree" },
             "written here" => db with { ActiveOn = [Here] },
+            "waits for its LUN" => db with { ActiveOn = [$"{Here} (host id 1)"] },
             "active elsewhere" or "active elsewhere and late" => db with { ActiveOn = [$"{Other} (host id 2)"] },
             "renamed and snapshotted" => db with { Alias = "shop", Volume = Id(50) },
             _ => db,
