@@ -17,7 +17,8 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         ? $"{Mismatch}. Unless the disk was renamed, that is the content of another disk, so use another backup"
         : $"{Subject} from checkpoint '{listed.Manifest.Checkpoint}'. If it was renamed to '{Alias}', that content is outdated, and "
             + $"'spm backup restore {Shell.Word(catalog.Location)} --disk {Shell.Word(Alias ?? backup.Manifest.Image)} "
-            + $"--checkpoint {Shell.Word(backup.Manifest.Checkpoint)} --in-place --name DISK' gives the restored disk the newer one";
+            + $"--checkpoint {Shell.Word(backup.Manifest.Checkpoint)} --in-place --name DISK' restores the newer one. "
+            + $"DISK is the name that the restored guest's {disk.Target} has in 'spm disk list'";
 
     bool IsListed => listed == backup;
 
@@ -82,7 +83,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
     static bool MayBeSnapshot(StoredBackup one) => one.Manifest.Alias?.Contains('@', StringComparison.Ordinal) == true;
 
     /// <summary>A disk that was renamed and snapshotted between two backups begins another series.</summary>
-    /// <returns>The last backup of each other series that 1.1.0 took between the listed one and the archive.</returns>
+    /// <returns>The last backup of each other series that 1.1.0 took between the listed one and the archive, oldest first.</returns>
     static IEnumerable<StoredBackup> PassedOver(StoredBackup listed, StoredArchive archive, BackupCatalog catalog)
     {
         // Only a manual checkpoint can be written twice.
@@ -93,7 +94,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         var written = catalog.LastTakenIn(archive.Folder);
         return catalog.All.Where(one => one.Manifest.Image == listed.Manifest.Image && one.Disk != listed.Disk && one.Manifest.Disk is null)
             .Where(one => one.Manifest.Taken > listed.Manifest.Taken && one.Manifest.Taken <= written && !MayBeSnapshot(one))
-            .DistinctBy(one => one.Disk).Except(archive.BackupsIn(catalog));
+            .DistinctBy(one => one.Disk).Except(archive.BackupsIn(catalog)).OrderBy(one => one.Manifest.Taken);
     }
 
     async Task<bool> IsGuestsDiskAsync(WorkflowContext context, IReadOnlyList<RestoreTarget> domains, VolumeReply top)
