@@ -34,9 +34,9 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
            join disk in definition.Disks on entry.Target equals disk.Target
            let listed = archive.BackupOf(entry, catalog)
            where listed is not null
-           let hadName = !PortableXml.IsBranchWithoutId(disk) && !MayBeSnapshot(listed)
+           let isOwn = !MayBeOfOtherDisk(listed.Manifest, disk) || !PortableXml.IsBranchWithoutId(disk) && !MayBeSnapshot(listed)
                && catalog.Of(listed.Disk).Exists(other => IsSameName(other.Manifest.Alias, disk))
-           from backup in hadName || !MayBeOfOtherDisk(listed.Manifest, disk) ? PassedOver(listed, archive, catalog) : [listed]
+           from backup in isOwn ? PassedOver(listed, archive, catalog) : [listed]
            select new DoubtfulBackup(catalog, archive, disk, listed, backup),
     ];
 

@@ -33,11 +33,11 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
 
         var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync));
-        // A refusal names the newest backup. Warnings end with it, because their commands are run in order.
         var doubts = DoubtfulBackup.In(stored, archive.Definition, catalog);
+        var domains = doubts is [] ? [] : await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
+        // A refusal names the newest backup. Warnings end with it, because their commands are run in order.
         foreach (var doubtful in checkpoint is null ? Enumerable.Reverse(doubts) : doubts)
         {
-            var domains = await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
             await doubtful.CheckAsync(context, domains, isChosen: checkpoint is not null);
         }
         context.Note($"restoring {stored.File}");
