@@ -148,6 +148,8 @@ public sealed class EarlierRecordTests
         var record = JsonNode.Parse(converted)!;
         Assert.Equal($"{Guid.AllBitsSet}", Assert.Single(record["Earlier"]!["Entries"]!.AsObject()).Key);
         record["Earlier"] = null;
+        var tops = record["Tops"]!.AsObject();
+        tops.Remove(Assert.Single(tops, top => $"{top.Value}" == GuestSite.Disks[1]).Key);
         Assert.Equal(current, record.ToJsonString());
     }
 

@@ -81,7 +81,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         foreach (var disk in domain.Disks.Where(disk => MayBeInPool(disk) || byPath.ContainsKey(disk)))
         {
             var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, map) : null;
-            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.VolumeOf(own, all, map) : null;
+            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.TopOf(own, all, map) : null;
             yield return new UsedDiskReply(disk.Target, disk.ReadOnly, top?.Name);
         }
     }
@@ -175,6 +175,12 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     static VolumeInfo? Find(DomainDisk disk, Guid image, DiskMap disks)
     {
         var source = disk.Element.Element("source")!;
+        var alias = PortableXml.AliasOf(disk);
+        if (disks.BranchBehind(PortableXml.IdOf(disk)!.Value) is { } branch && AliasInXml(branch) != alias
+            && alias?.Contains('@', StringComparison.Ordinal) != true)
+        {
+            return null;
+        }
         if (Guid.TryParse((string?)source.Attribute("disk"), out var id))
         {
             return disks.FindAddress(id) is { } volume ? disks.TopOf(volume) : null;
@@ -183,7 +189,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         {
             return SourceLabel.NamesOtherSnapshot(disk, image, found) ? null : found;
         }
-        return disks.TopsIn(image).Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
+        return disks.TopsIn(image).Where(top => AliasInXml(top) == alias).ToList() is [var only] ? only : null;
     }
 
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)

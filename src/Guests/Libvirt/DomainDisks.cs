@@ -58,31 +58,24 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <summary>Whether the element uses the disk's permanent path, rather than what <c>spm volume activate</c> prints.</summary>
     public bool IsLinked(PoolDisk disk) => disk.Layers.Any(layer => links.Contains(layer.Path) || layer.Type == "volume");
 
+    public bool IsManagedByHand(DomainXml domain, IReadOnlyList<PoolDisk> found) => domain.HasOwnMonitor && !found.Any(IsLinked);
+
     /// <returns>The current top volume of the disk that the element refers to; null if the disk does not exist.</returns>
     public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null)
     {
         disks ??= DiskMap.Of(all);
-        foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
+        if (DiskMetadata.IdOf(disk.Xml) is not { } id)
         {
-            var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
-            if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
-            {
-                if (disk.Xml.ReadOnly)
-                {
-                    return ReadOnlySourceOf(disk, isDisk ? id : null, volume, disks);
-                }
-                // Release 1.1.0 put the top's UUID into the path of a disk that had a branch. A snapshot's own path contains '@'.
-                var followsDisk = !isDisk || disks.PartOf(volume) == DiskPart.Snapshot
-                    && !Path.GetFileName(disk.Layers.First().Path).Contains('@', StringComparison.Ordinal);
-                return followsDisk ? disks.TopOf(volume) ?? volume : volume;
-            }
+            return IsPathOfDeletedBranch(disk.Layers.First().Path, disks) ? null : FindByLayers(disk, all, disks);
         }
-        return null;
+        // A reader stays on the parent of a manual overlay.
+        var (named, top) = (FindByLayers(disk.WithoutBacking(), all, disks), disks.FindRecorded(id));
+        return top is not null && named is not null && disks.TopOf(named)?.Uuid == top.Uuid ? named : top;
     }
 
-    /// <summary>Like <see cref="TopOf"/>, but for an NBD reader of a deleted disk, the volume that a branch has kept.</summary>
-    public static VolumeInfo? VolumeOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null) =>
-        TopOf(disk, all, disks) ?? (SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null);
+    /// <summary>Whether an element that names this top's volume, in any storage domain, was written for another disk.</summary>
+    public static bool StandsForOtherDisk(DomainDisk disk, VolumeInfo top, DiskMap disks) =>
+        DiskMetadata.IdOf(disk) is { } id ? disks.FindRecorded(id)?.Uuid != top.Uuid : IsPathOfDeletedBranch(disk.Layers[0].Path, disks);
 
     /// <summary>Like <see cref="TopOf"/>, for a writable NBD element that may have the sockets of the disk's former domain.</summary>
     public static VolumeInfo? TopBehindSockets(DomainDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
@@ -152,6 +145,34 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>
     public static bool EndsWithUuid(string path) =>
         DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(path.Replace("--", "-", StringComparison.Ordinal));
+
+    static bool IsPathOfDeletedBranch(string path, DiskMap disks)
+    {
+        // A snapshot's own path contains '@'.
+        var name = Path.GetFileName(path);
+        return DiskLinks.Parse(name) is (var id, IsDisk: true) && !name.Contains('@', StringComparison.Ordinal)
+            && disks.BranchBehind(id) is { } branch && name != DiskLinks.NameOf(id, branch);
+    }
+
+    static VolumeInfo? FindByLayers(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
+    {
+        foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
+        {
+            var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
+            if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
+            {
+                if (disk.Xml.ReadOnly)
+                {
+                    return ReadOnlySourceOf(disk, isDisk ? id : null, volume, disks);
+                }
+                // Release 1.1.0 put the top's UUID into the path of a disk that had a branch. A snapshot's own path contains '@'.
+                var followsDisk = !isDisk || disks.PartOf(volume) == DiskPart.Snapshot
+                    && !Path.GetFileName(disk.Layers.First().Path).Contains('@', StringComparison.Ordinal);
+                return followsDisk ? disks.TopOf(volume) ?? volume : volume;
+            }
+        }
+        return null;
+    }
 
     static VolumeInfo? ReadOnlySourceOf(PoolDisk disk, Guid? address, VolumeInfo volume, DiskMap disks)
     {

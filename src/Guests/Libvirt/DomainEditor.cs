@@ -9,6 +9,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
 {
     const string MergeAdvice = "Merge it first with 'virsh blockcommit --active --pivot --delete'.";
 
+    public DiskMetadata Metadata { get; } = new(host, poolDisks);
+
     /// <param name="attach">Attaches the element's disk for the running guest, and calls back to plug it in.</param>
     /// <param name="adopt">Takes over a disk that the running guest already has, as after a block copy.</param>
     public async Task<PlugDiskReply> PlugAsync(
@@ -18,7 +20,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var onlyReads = request.ReadOnly || request.Cdrom;
         var top = GuestDisk.Usable(VolumeLookup.FindDisk(request.Disk ?? "", all, onlyReads), onlyReads, all);
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
-        var stored = await StoredAsync(live.Uuid);
+        var stored = await Virsh.StoredAsync(live.Uuid);
         var map = DiskMap.Of(all);
         DomainDisk? Same(DomainXml? domain) =>
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all, map)?.Uuid == top.Uuid)?.Xml;
@@ -55,6 +57,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             await (defined is not null ? StoreAsync(stored, Renewed(defined, fresh))
                 : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
         }
+        if (host.Volumes.Present(top).IsSocket)
+        {
+            await Metadata.RecordAsync(live.Uuid, attached: top.Uuid);
+        }
         return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
     }
 
@@ -65,12 +71,12 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
         var live = await Virsh.CurrentAsync(request.Domain ?? "");
-        var stored = await StoredAsync(live.Uuid);
+        var stored = await Virsh.StoredAsync(live.Uuid);
         var isTarget = live.Disks.Concat(stored?.Disks ?? []).Any(disk => disk.Target == reference)
             && all.All(one => one.Alias != reference);
         var top = isTarget ? null : VolumeLookup.FindDisk(reference, all);
         PoolDisk? In(DomainXml? domain) => domain is null ? null : poolDisks.Of(domain)
-            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.VolumeOf(disk, all)?.Uuid == top.Uuid);
+            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid);
 
         var found = In(live) ?? In(stored) ?? throw Refusal.NotFound(
             $"domain '{live.Name}' has no disk '{reference}' of this pool. 'virsh domblklist' shows its disks.");
@@ -106,7 +112,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// </summary>
     public async Task RestoreAsync(Guid domain)
     {
-        if (await StoredAsync(domain) is not { } stored)
+        if (await Virsh.StoredAsync(domain) is not { } stored)
         {
             return;
         }
@@ -128,6 +134,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
                 await StoreAsync(stored, Relinked(disk.Xml, top, all));
             }
         }
+        if (!poolDisks.Of(stored).All(poolDisks.IsLinked))
+        {
+            await Metadata.RecordAsync(domain);
+        }
     }
 
     /// <summary>Gives an element the permanent path of this volume, with the same options.</summary>
@@ -137,7 +147,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// <summary>A writable disk's element for its present chain, with the same options and the same data path.</summary>
     public XElement Current(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
-        var name = disk.Layers.Zip(disk.Names).Where(layer => layer.Second is (_, true)).Select(layer => layer.First.Path).FirstOrDefault();
+        var id = DiskMap.Of(all).AddressOf(top);
+        var name = disk.Layers.Zip(disk.Names).Where(one => one.Second == (id, true)).Select(one => one.First.Path).FirstOrDefault();
         var fresh = poolDisks.IsLinked(disk) || disk.Layers.First().Type != "network"
             ? Element(top, all, readOnly: false, Path.GetFileName(name))
             : LibvirtDisk.Element([.. SnapshotList.ChainOf(top, all).Select(poolDisks.SocketOf)]);
@@ -165,15 +176,20 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
         foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
         {
-            if (!Mentions(xml, top, disks) || await StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
+            if (!Mentions(xml, top, disks) || await Virsh.StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
             {
                 continue;
             }
-            foreach (var disk in stored.Disks.Where(disk => NamesInAnyDomain(disk, top, disks)))
+            foreach (var disk in stored.Disks.Where(disk => NamesInAnyDomain(disk, top, disks))
+                .Where(disk => !DomainDisks.StandsForOtherDisk(disk, top, disks)))
             {
                 // A registered guest gets the element that its next start would give it, so that the change is not taken for an edit.
                 var isRegistered = Guests.Definitions.PortableXml.RevisionOf(stored) is not null;
                 await StoreAsync(stored, isRegistered ? Render(disk, top, all) : Renewed(disk, Element(top, all, disk.ReadOnly, null)));
+            }
+            if (host.Volumes.Present(top).IsSocket)
+            {
+                await Metadata.RecordAsync(stored.Uuid);
             }
         }
     }
@@ -231,11 +247,6 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
 
     public static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
         Virsh.RunAsync("update-device", $"{stored.Uuid}", disk, "--config", "--file");
-
-    /// <returns>Null for a transient domain.</returns>
-    static async Task<DomainXml?> StoredAsync(Guid domain) =>
-        (await Virsh.ListPersistentAsync()).Contains($"{domain}", StringComparison.Ordinal)
-            ? DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{domain}", "--inactive")) : null;
 
     /// <summary>The old element with the new one's source, so that the guest sees the same device.</summary>
     static XElement Renewed(DomainDisk old, XElement fresh, bool keepsOptions = false)

@@ -43,10 +43,20 @@ sealed record EarlierSave(ImmutableDictionary<Guid, string> Entries, long SavedA
         {
             return Entries.ContainsValue(content);
         }
-        var savedTops = chain.Where(layer => layer.Slot is { } slot && slot.CreatedUnixSeconds <= SavedAt
-            && (layer.Uuid == top.Uuid || slot.TakenAt() >= SavedAt));
-        return savedTops.Any(saved => (Entries.GetValueOrDefault(saved.Uuid) ?? Entries.GetValueOrDefault(disk)) == content);
+        return chain.Where(layer => WasTop(layer, top))
+            .Any(saved => (Entries.GetValueOrDefault(saved.Uuid) ?? Entries.GetValueOrDefault(disk)) == content);
     }
+
+    /// <summary>The disks' ids by the volumes that were their tops at the save, whether or not their content has changed since.</summary>
+    /// <param name="map">The result of <see cref="DisksIn"/>.</param>
+    public IEnumerable<KeyValuePair<Guid, Guid>> TopsIn(DiskMap map, IReadOnlyList<VolumeInfo> all) =>
+        from top in map.Tops
+        from layer in SnapshotList.ChainOf(top, all)
+        where WasTop(layer, top) && map.IdOf(layer) == map.AddressOf(top)
+        select KeyValuePair.Create(layer.Uuid, map.AddressOf(top));
+
+    bool WasTop(VolumeInfo layer, VolumeInfo top) =>
+        layer.Slot is { } slot && slot.CreatedUnixSeconds <= SavedAt && (layer.Uuid == top.Uuid || slot.TakenAt() >= SavedAt);
 
     static bool Names(Guid key, VolumeInfo volume) => volume.Slot is { } slot && (key == volume.Uuid || key == slot.Image);
 }

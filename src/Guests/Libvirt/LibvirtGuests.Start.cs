@@ -5,8 +5,6 @@ namespace OvirtSpm.Guests.Libvirt;
 // The checks and attachments for a domain that starts, migrates in or is restored.
 sealed partial class LibvirtGuests
 {
-    bool IsManagedByHand(DomainXml domain, IReadOnlyList<PoolDisk> found) => domain.HasOwnMonitor && !found.Any(poolDisks.IsLinked);
-
     /// <returns>The saved domain's disk elements, with the chains that the disks have now.</returns>
     async Task<List<string>> RestoreAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
@@ -18,12 +16,10 @@ sealed partial class LibvirtGuests
             await EndAsync(guest, own);
         }
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
-        var sources = found.Select(disk => (Disk: disk, Top: saved.TopOf(domain.Uuid, disk, all)
-            ?? throw Refusal.NotFound($"{disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
-                + $"state with 'virsh start {Shell.Word(domain.Name)} --force-boot'."))).ToLookup(one => one.Disk.Xml.ReadOnly);
-        var (writable, readOnly) = (sources[false], sources[true]);
-        var resumed = writable.Select(one => one.Top).Where(top => top.Slot!.Role != VolumeRole.Shared);
-        await saved.RequireUnchangedAsync(domain, resumed, readOnly.Select(one => one.Top), all);
+        var sources = saved.FindDisks(domain, found, all);
+        await saved.RequireUnchangedAsync(domain, sources, all);
+        var byMode = sources.ToLookup(one => one.Disk.Xml.ReadOnly, one => (one.Disk, Top: one.Top!));
+        var (writable, readOnly) = (byMode[false], byMode[true]);
         return
         [
             .. writable.Where(one => one.Disk.Above == 0).Select(one => $"{editor.Current(one.Disk, one.Top, all)}"),
@@ -37,15 +33,16 @@ sealed partial class LibvirtGuests
     Task ConvertEarlierSavesAsync()
     {
         var saves = new Lazy<List<DomainXml>>(() => Environment.IsPrivilegedProcess ? LibvirtFiles.Saved("") : []);
-        return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest).SelectMany(poolDisks.Of)
-            .Where(disk => disk.Xml.ReadOnly).Select(disk => saved.TopOf(guest, disk, all)).OfType<VolumeInfo>());
+        return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest)
+            .SelectMany(domain => saved.FindDisks(domain, poolDisks.Of(domain).Where(disk => disk.Xml.ReadOnly), all))
+            .Select(one => one.Top).OfType<VolumeInfo>());
     }
 
     /// <returns>The step that a registered guest needs next.</returns>
     async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
         var incoming = migrating.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrateNoteLasts;
-        if (IsManagedByHand(domain, found))
+        if (poolDisks.IsManagedByHand(domain, found))
         {
             // This guest is activated, watched and migrated manually, so only check that its disks are current.
             var volumes = await host.Volumes.ReadAsync();

@@ -48,7 +48,7 @@ sealed partial class LibvirtGuests(
             case "prepare" when found.Count > 0:
                 starting[LibvirtAddress.Of(domain.Uuid)] = true;
                 return new LibvirtReply(host.Links.Folder) { Next = await PrepareAsync(domain, found) };
-            case "restore" when found.Count > 0 && !IsManagedByHand(domain, found):
+            case "restore" when found.Count > 0 && !poolDisks.IsManagedByHand(domain, found):
                 return new LibvirtReply(host.Links.Folder, await RestoreAsync(domain, found))
                 {
                     Next = definitions.MayBeRegistered(domain, await host.Volumes.ReadAsync()) ? DefinitionAction.Find : null,
@@ -211,7 +211,8 @@ sealed partial class LibvirtGuests(
             }
             if (Environment.IsPrivilegedProcess)
             {
-                await formerSources.ReplaceAsync();
+                await TryAsync(formerSources.ReplaceAsync, TimeSpan.Zero);
+                await editor.Metadata.RecordAllAsync();
             }
         }
 

@@ -77,33 +77,33 @@ sealed class SavedGuests(LiveHost host, string folder)
         }
     }
 
-    /// <returns>The volume that a saved guest's disk element stands for now; null if its disk is gone.</returns>
-    public VolumeInfo? TopOf(Guid domain, PoolDisk disk, IReadOnlyList<VolumeInfo> all)
+    /// <summary>Finds the volumes that a saved guest's disk elements stand for now.</summary>
+    public List<SavedDisk> FindDisks(DomainXml saved, IEnumerable<PoolDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
-        var (map, run) = (DiskMap.Of(all), Read(domain));
-        var named = DomainDisks.TopOf(disk.WithoutBacking(), all, map);
-        if (run is not null && run.Tops.TryGetValue(disk.Ids.First(), out var id))
-        {
-            // The volume may have passed to another disk. A guest can stay on it only if it has become a lower layer.
-            return named is null || map.PartOf(named) is DiskPart.Top or DiskPart.Template || !disk.Xml.ReadOnly ? map.FindDisk(id) : named;
-        }
-        // A backing volume may lead to another disk. Only a writable one is then refused for having no entry.
-        return disk.Xml.ReadOnly ? named : DomainDisks.TopOf(disk, all, map);
+        var (map, run) = (DiskMap.Of(all), Read(saved.Uuid));
+        var savedAt = run?.Id == IdIn(saved) ? run?.Earlier?.SavedAt : null;
+        return [.. disks.Select(disk => SavedDisk.Find(disk, run?.Tops ?? [], savedAt, all, map))];
     }
 
-    /// <param name="tops">The top volumes of the saved domain's writable disks.</param>
-    /// <param name="readOnly">Those of its other disks.</param>
-    /// <exception cref="Refusal">A disk may have changed since the save.</exception>
-    public async Task RequireUnchangedAsync(
-        DomainXml saved, IEnumerable<VolumeInfo> tops, IEnumerable<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
+    /// <exception cref="Refusal">A disk is gone, or may have changed since the save.</exception>
+    public async Task RequireUnchangedAsync(DomainXml saved, List<SavedDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
-        var waiver = WaiverOf(saved);
-        if (!File.Exists(waiver) && await FindChangeAsync(saved, [.. tops], [.. readOnly], all) is { } change)
+        var (waiver, boot) = (WaiverOf(saved), $"virsh start {Shell.Word(saved.Name)} --force-boot");
+        if (disks.Find(one => one.Top is null) is { } gone)
         {
+            throw Refusal.NotFound($"{gone.Disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
+                + $"state with '{boot}'.");
+        }
+        var byMode = disks.ToLookup(one => one.Disk.Xml.ReadOnly, one => one.Top!);
+        var written = byMode[false].Where(top => top.Slot!.Role != VolumeRole.Shared);
+        if (!File.Exists(waiver) && await FindChangeAsync(saved, [.. written], [.. byMode[true]], all) is { } change)
+        {
+            var doubts = disks.Where(one => one.IsPresumed).Select(one => $" The volume of {one.Disk.Xml.Target} is gone, so the guest "
+                + $"would continue on '{one.Top!.Alias ?? one.Top.Name}'. That is wrong if it was saved with a branch of that disk.");
             Directory.CreateDirectory(folder);
             throw Refusal.Conflict($"the saved state of domain '{saved.Name}' is not restored: {change}. Its memory could corrupt its "
-                + $"file systems. Boot it instead with 'virsh start {Shell.Word(saved.Name)} --force-boot'. If you are certain that "
-                + $"its disks have not changed, run 'touch {waiver}' and try again.");
+                + $"file systems. Boot it instead with '{boot}'.{string.Concat(doubts)} If you are certain that its disks have not "
+                + $"changed, run 'touch {waiver}' and try again.");
         }
     }
 
@@ -170,7 +170,7 @@ sealed class SavedGuests(LiveHost host, string folder)
             var (id, content) = (map.AddressOf(top), await ContentOfAsync(top, all));
             run = save.HasLeft(id, [.. SnapshotList.ChainOf(top, all)], content) ? run.With(top, map, content) : run;
         }
-        return run with { Earlier = save.MissingFrom(all) };
+        return run with { Earlier = save.MissingFrom(all), Tops = run.Tops.SetItems(save.TopsIn(map, all)) };
     }
 
     async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, List<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)

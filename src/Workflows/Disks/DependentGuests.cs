@@ -79,23 +79,16 @@ static class DependentGuests
             .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
         var affected = (await client.AskAsync(new ListVolumesRequest()))
             .Where(one => volume is not null && (one.Volume == volume || one.Parent == volume && !asked.Pull));
-        RefuseUsers(readers, affected, "deletion");
-    }
-
-    /// <summary>An NBD element names volumes, so the guest of a deleted disk would start on the branch that is merged into them.</summary>
-    public static async Task RefuseMergeIntoDeletedDiskAsync(ConnectNode connect, string url, VolumeChange change)
-    {
-        // The merge itself reports an unknown volume, or a node that does not answer.
-        var answer = await DomainQuery.AskOneAsync(connect, url, async node =>
+        foreach (var layer in affected)
         {
-            var upper = await node.AskAsync(new GetVolumeRequest(change.Volume));
-            var disk = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Top.Disk == upper.Disk);
-            var left = disk?.Snapshots.Where(one => one.Disk is null && (one.Volume == upper.Parent || change is VolumeChange.Collapse));
-            return left?.Any() == true ? new { Layers = left, (await InPoolAsync(connect, node, disk!.Top.Volume)).Guests } : null;
-        }, UsersTimeout);
-        if (answer.Value is { } found)
-        {
-            RefuseUsers(found.Guests, found.Layers, "merge");
+            if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is (var guest, var host) { State: var state })
+            {
+                var saved = state != GuestUserReply.Saved ? ""
+                    : $" Before that, resume the guest, or discard its memory with 'virsh managedsave-remove {Shell.Word(guest)}'.";
+                throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
+                    + $"this deletion changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first."
+                    + saved);
+            }
         }
     }
 
@@ -112,21 +105,6 @@ static class DependentGuests
         {
             throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
                 + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
-        }
-    }
-
-    static void RefuseUsers(List<DefinedGuestReply> guests, IEnumerable<VolumeReply> layers, string operation)
-    {
-        foreach (var layer in layers)
-        {
-            if (guests.Find(one => one.Snapshots?.Contains(layer.Volume) == true) is (var guest, var host) { State: var state })
-            {
-                var saved = state != GuestUserReply.Saved ? ""
-                    : $" Before that, resume the guest, or discard its memory with 'virsh managedsave-remove {Shell.Word(guest)}'.";
-                throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
-                    + $"this {operation} changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first."
-                    + saved);
-            }
         }
     }
 }

@@ -11,10 +11,6 @@ sealed class VolumeMerge(WorkflowContext context, IStoragePool pool)
     /// <param name="change">A merge or a collapse.</param>
     public async Task<VolumeReply> RunAsync(VolumeChange change, bool pull, long bytesPerSecond)
     {
-        if (pool is NodeClient node && !pull)
-        {
-            await DependentGuests.RefuseMergeIntoDeletedDiskAsync(context.Connect, node.Address, change);
-        }
         var runner = new DiskRunner(context, pool);
         while (true)
         {

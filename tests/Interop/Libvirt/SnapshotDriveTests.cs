@@ -130,26 +130,6 @@ public sealed class SnapshotDriveTests
     }
 
     [Fact]
-    public async Task No_guest_of_a_deleted_disk_continues_on_a_branch_that_takes_over_its_volume()
-    {
-        await using var pool = await LibvirtPool.StartAsync("block");
-        await pool.A.DoAsync($"""
-            spm disk create db 16M; {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm db
-            {IdleGuest.Install} --name reader --disk none; virsh destroy reader
-            spm guest attach reader db --read-only; virsh start reader; virsh save reader /run/reader.save
-            spm disk snapshot db monday; spm volume create --parent db@monday --alias trial; spm disk delete db --yes
-            """);
-
-        await pool.A.RefusedAsync("spm snapshot delete trial monday", "spm guest detach");
-        await pool.A.RefusedAsync("spm volume merge trial", "spm guest detach");
-        await pool.A.DoAsync("""
-            for _ in vm reader; do $(spm volume merge trial 2>&1 | grep -o "spm guest detach [^']*"); done; spm volume merge trial
-            """);
-
-        await pool.A.RefusedAsync("virsh restore /run/reader.save", "vda was moved, replaced or deleted");
-    }
-
-    [Fact]
     public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

@@ -1,0 +1,91 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Volume;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Tests.Model;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>A guest's branch had the volume 3, on the snapshot 1 of the disk 'db'.</summary>
+public sealed class DeletedBranchTests : IDisposable
+{
+    static readonly Guid Image = Uuid(9);
+
+    readonly GuestSite site = new();
+    readonly DomainDisks poolDisks = new(new DiskLinks("/absent/disks", "/absent/store"), Guid.AllBitsSet, "/absent");
+
+    public void Dispose() => site.Dispose();
+
+    [Theory]
+    [InlineData("trial", 3, true)]
+    [InlineData("renamed", 3, true)]
+    [InlineData("trial", 4, true)] // Version 1.1.0 named the branch by a volume that is not its id.
+    [InlineData("other", 4, false)]
+    public void R52_a_permanent_path_does_not_lead_to_another_branch_that_was_merged_into_its_volume(string alias, int id, bool isFound)
+    {
+        VolumeInfo[] merged = [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(3, 1, alias, id)];
+        VolumeInfo[] withSnapshot = [.. merged[..2], Volume(3, 1, $"{alias}@later"), Volume(5, 3, alias, id)];
+        var disk = Element($"<disk type='block'><source dev='/absent/disks/trial.{Uuid(3)}'/></disk>");
+
+        Assert.All([merged, withSnapshot], all => Assert.Equal(isFound ? all[^1] : null, DomainDisks.TopOf(disk, all)));
+        Assert.Equal(!isFound, DomainDisks.StandsForOtherDisk(disk.Xml, merged[2], DiskMap.Of(merged)));
+    }
+
+    [Theory]
+    [InlineData(3, 3, true)]
+    [InlineData(4, 3, true)] // A revert or a compaction has replaced the volume.
+    [InlineData(3, null, true)] // An SPM of version 1.1.0 has left the branch the image's UUID.
+    [InlineData(3, 4, false)]
+    [InlineData(2, null, false)]
+    public void R52_an_NBD_element_leads_only_to_its_recorded_disk(int top, int? id, bool isFound)
+    {
+        VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(top, 1, "db", id)];
+        var recorded = $"<disks xmlns='{DiskMetadata.NamespacePrefix}'><source path='/absent/{Uuid(3)}.sock' disk='{Uuid(3)}'/></disks>";
+
+        Assert.Equal(isFound ? all[1] : null, DomainDisks.TopOf(OverNbd(recorded), all));
+    }
+
+    [Theory]
+    [InlineData(50L, false)]
+    [InlineData(10L, true)]
+    [InlineData(null, true)]
+    public void G7_an_earlier_save_does_not_lead_to_a_disk_that_had_another_top_at_that_time(long? savedAt, bool isPresumed)
+    {
+        VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(2, 1, "db")];
+
+        var found = SavedDisk.Find(OverNbd(""), [], savedAt, all, DiskMap.Of(all));
+
+        Assert.Equal((isPresumed ? all[1] : null, isPresumed), (found.Top, found.IsPresumed));
+    }
+
+    [Fact]
+    public void G7_an_earlier_save_keeps_the_id_of_a_branch_that_has_changed_before_the_upgrade()
+    {
+        VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(3, 1, "trial")];
+        var save = new EarlierSave([KeyValuePair.Create(Uuid(3), "other content")], 50);
+        VolumeInfo[] left = [Volume(1, 0, "db")];
+
+        Assert.Null(SavedDisk.Find(OverNbd(""), [.. save.TopsIn(save.DisksIn(all), all)], null, left, DiskMap.Of(left)).Top);
+    }
+
+    static Guid Uuid(int number) => new(number, 0, 0, new byte[8]);
+
+    /// <summary>A volume that was created at the time 10.</summary>
+    VolumeInfo Volume(int number, int below, string alias, int? id = null)
+    {
+        var (host, uuid, parent) = (site.World.Source, Uuid(number), Uuid(below));
+        var slot = site.World.Await(host.CallAsync(_ => host.Attachments!.Host.Volumes.ReadAsync()))[0].Slot!;
+        slot = slot with { Image = Image, Parent = parent, Description = DiskAlias.Describe(alias), CreatedUnixSeconds = 10 };
+        slot = id is null ? slot : slot.WithDiskId(Uuid(id.Value));
+        slot = alias.Contains('@', StringComparison.Ordinal) ? slot.AsSnapshot(10) : slot;
+        return new VolumeInfo($"{uuid}", uuid, 0, VolumeTags.Finished(Image, parent, number), slot, []);
+    }
+
+    PoolDisk OverNbd(string metadata) => Element($"""
+        <disk type='network'><source><host socket='/absent/{Uuid(3)}.sock'/></source>
+        <backingStore type='network'><source><host socket='/absent/{Uuid(1)}.sock'/></source></backingStore></disk>
+        """, metadata);
+
+    PoolDisk Element(string disk, string metadata = "") => Assert.Single(poolDisks.Of(DomainXml.Parse(
+        $"<domain><name>vm</name><uuid>{GuestSite.Uuid}</uuid><metadata>{metadata}</metadata><devices>{disk}</devices></domain>")));
+}

@@ -1,0 +1,53 @@
+namespace OvirtSpm.Interop.Libvirt;
+
+[Trait("suite", "libvirt")]
+public sealed class DeletedDiskTests
+{
+    const string Gone = "it may have been deleted";
+
+    [Fact]
+    public async Task R52_no_guest_of_a_deleted_disk_continues_on_a_branch_that_takes_over_its_volume()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block", "file");
+        await pool.A.DoAsync($"""
+            for guest in vm reader earlier; do {IdleGuest.Install} --name $guest --disk none; virsh destroy $guest; done
+            spm disk create db 16M --domain main; spm guest attach earlier db
+            virsh dumpxml earlier | sed '/<metadata>/,/<.metadata>/d' | virsh define /dev/stdin
+            spm guest attach vm db; spm guest attach reader db --read-only; virsh start reader; virsh save reader /run/reader.save
+            """);
+        await pool.A.UntilAsync("the disk of the earlier definition is recorded", "virsh dumpxml earlier | grep spm:source");
+
+        await pool.A.DoAsync("""
+            spm disk snapshot db monday; spm volume create --parent db@monday --alias trial; spm disk delete db --yes
+            spm disk rename trial db; spm volume merge db
+            """);
+
+        await pool.A.RefusedAsync("virsh start vm", Gone);
+        await pool.A.RefusedAsync("virsh start reader", Gone);
+        await pool.A.RefusedAsync("virsh start earlier", Gone);
+        await pool.A.RefusedAsync("virsh restore /run/reader.save", "vda was moved, replaced or deleted");
+        await pool.A.DoAsync("virsh detach-disk reader vda --config; virsh start reader; virsh destroy reader");
+        Assert.Contains("is vda of", await pool.A.DoAsync("spm guest attach vm db; virsh start vm; virsh destroy vm"));
+
+        await pool.A.DoAsync("spm disk move db --to-domain next; virsh start vm; virsh destroy vm");
+        await pool.A.RefusedAsync("virsh start earlier", Gone);
+    }
+
+    [Fact]
+    public async Task G7_a_save_file_names_its_branch_after_a_live_snapshot_without_the_record_of_its_host()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm trial; virsh start vm
+            """);
+        await pool.A.WatchesAsync(disks: 1);
+
+        await pool.A.DoAsync("""
+            spm disk snapshot trial first; virsh managedsave vm; spm disk delete trial --yes
+            record=/var/lib/spm/saved/$(virsh domuuid vm); rm $record.json; touch $record.unchanged
+            """);
+
+        await pool.A.RefusedAsync("virsh start vm", "vda was moved, replaced or deleted");
+    }
+}
