@@ -47,7 +47,7 @@ static class RollbackPlan
         var isBranch = disk.Disk is not null && disk.Disk != disk.Image;
         if (isBranch || home.Volumes.Count(one => one.Image == disk.Image && VolumePart.IsTop(one)) > 1)
         {
-            throw Refusal.Conflict($"{what}: it shares its image with a clone. Restore a copy of the guest with --name.");
+            throw Refusal.Conflict($"{what}: it is a branch, or has one. Restore a copy of the guest with --name.");
         }
         return new RestorePlan.Replace(home, disk);
     }
