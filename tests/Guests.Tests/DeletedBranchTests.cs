@@ -17,19 +17,32 @@ public sealed class DeletedBranchTests : IDisposable
     public void Dispose() => site.Dispose();
 
     [Theory]
-    [InlineData("trial", 3, true)]
-    [InlineData("renamed", 3, true)]
-    [InlineData("trial", 4, true)] // Version 1.1.0 named the branch by a volume that is not its id.
-    [InlineData("other", 4, false)]
-    public void R52_a_permanent_path_does_not_lead_to_another_branch_that_was_merged_into_its_volume(string alias, int id, bool isFound)
+    [InlineData("")]
+    [InlineData("<readonly/>")]
+    public void R52_the_permanent_path_of_a_branch_leads_to_nothing_else_that_has_its_first_volume(string mode)
     {
-        VolumeInfo[] merged = [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(3, 1, alias, id)];
-        VolumeInfo[] withSnapshot = [.. merged[..2], Volume(3, 1, $"{alias}@later"), Volume(5, 3, alias, id)];
-        var disk = Element($"<disk type='block'><source dev='/absent/disks/trial.{Uuid(3)}'/></disk>");
+        VolumeInfo[] original = [Volume(1, 0, "db@monday"), Volume(2, 1, "db")];
+        var disk = Element(DiskLinks.NameOf(Uuid(3), Volume(3, 1, "trial", 3)), mode);
+        VolumeInfo? TopAmong(params VolumeInfo[] others) => DomainDisks.TopOf(disk, [.. original, .. others]);
 
-        Assert.All([merged, withSnapshot], all => Assert.Equal(isFound ? all[^1] : null, DomainDisks.TopOf(disk, all)));
-        Assert.Equal(!isFound, DomainDisks.StandsForOtherDisk(disk.Xml, merged[2], DiskMap.Of(merged)));
+        Assert.Equal(Uuid(5), TopAmong(Volume(3, 1, "renamed@later"), Volume(5, 3, "renamed", 3))?.Uuid);
+        Assert.Null(TopAmong(Volume(3, 1, "trial", 4)));
+        Assert.Null(TopAmong(Volume(3, 1, "trial@later"), Volume(4, 3, "trial", 4)));
+        Assert.Null(TopAmong(Volume(3, 1, "trial@later"), Volume(4, 3, "other", 4)));
+        Assert.Null(TopAmong(Volume(3, 1, "trial@replaced-1")));
     }
+
+    [Fact]
+    public void The_path_that_an_earlier_release_wrote_leads_to_its_renamed_branch()
+    {
+        VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(3, 1, "renamed", 4)];
+
+        Assert.Equal(all[2], DomainDisks.TopOf(Element($"trial.{Uuid(3)}", ""), all));
+    }
+
+    [Fact]
+    public void R52_a_shared_snapshot_does_not_lead_from_a_reverted_branch_to_the_original() =>
+        Assert.Null(DomainDisks.TopOf(OverNbd(""), [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(4, 1, "trial", 3)]));
 
     [Theory]
     [InlineData(3, 3, true)]
@@ -40,7 +53,7 @@ public sealed class DeletedBranchTests : IDisposable
     public void R52_an_NBD_element_leads_only_to_its_recorded_disk(int top, int? id, bool isFound)
     {
         VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(top, 1, "db", id)];
-        var recorded = $"<disks xmlns='{DiskMetadata.NamespacePrefix}'><source path='/absent/{Uuid(3)}.sock' disk='{Uuid(3)}'/></disks>";
+        var recorded = $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{Uuid(3)}'/>";
 
         Assert.Equal(isFound ? all[1] : null, DomainDisks.TopOf(OverNbd(recorded), all));
     }
@@ -81,11 +94,13 @@ public sealed class DeletedBranchTests : IDisposable
         return new VolumeInfo($"{uuid}", uuid, 0, VolumeTags.Finished(Image, parent, number), slot, []);
     }
 
-    PoolDisk OverNbd(string metadata) => Element($"""
+    PoolDisk OverNbd(string metadata) => Parse($"""
         <disk type='network'><source><host socket='/absent/{Uuid(3)}.sock'/></source>
-        <backingStore type='network'><source><host socket='/absent/{Uuid(1)}.sock'/></source></backingStore></disk>
+        <backingStore type='network'><source><host socket='/absent/{Uuid(1)}.sock'/></source></backingStore><target dev='vda'/></disk>
         """, metadata);
 
-    PoolDisk Element(string disk, string metadata = "") => Assert.Single(poolDisks.Of(DomainXml.Parse(
+    PoolDisk Element(string link, string mode) => Parse($"<disk type='block'><source dev='/absent/disks/{link}'/>{mode}</disk>", "");
+
+    PoolDisk Parse(string disk, string metadata) => Assert.Single(poolDisks.Of(DomainXml.Parse(
         $"<domain><name>vm</name><uuid>{GuestSite.Uuid}</uuid><metadata>{metadata}</metadata><devices>{disk}</devices></domain>")));
 }

@@ -29,7 +29,7 @@ public sealed class ReadOnlySourceTests : IDisposable
     {
         var (before, renamed) = (Chain(alias, "db"), Chain("db@keep", "db"));
         var readers = ElementsOf(before);
-        var portable = Portable(alias + SourceLabel.SuffixOf(before[0]));
+        var portable = Portable(alias + SourceLabel.SuffixOf(before[0].Uuid, before[0]));
 
         Assert.All(readers, disk => Assert.Equal(renamed[0], DomainDisks.TopOf(disk, renamed)));
         Assert.False(SourceLabel.NamesOtherSnapshot(portable, before[0].Uuid, renamed[0]));

@@ -63,19 +63,10 @@ public sealed class DiskMap
     }
 
     /// <summary>Like <see cref="FindDisk"/>, but also follows a branch without a label, whose id an earlier release can change.</summary>
-    public VolumeInfo? FindRecorded(Guid id) =>
-        FindDisk(id) ?? (FindAddress(id) is { } volume && TopOf(volume) is { } top && top.Slot.DiskId() is null ? top : null);
-
-    /// <summary>The other branch that has the volume with this UUID as its top or snapshot; null if the UUID is a disk's id.</summary>
-    /// <remarks>
-    /// An address leads there if its own branch was deleted and that one was merged into its first volume, or if version 1.1.0 wrote
-    /// the address for that very branch. Only the name that was written with the address distinguishes the two.
-    /// </remarks>
-    public VolumeInfo? BranchBehind(Guid address)
+    public VolumeInfo? FindRecorded(Guid id)
     {
-        var volume = volumes.FirstOrDefault(one => one.Uuid == address);
-        var top = volume is not null && PartOf(volume) is DiskPart.Top or DiskPart.Snapshot ? TopOf(volume) : null;
-        return top?.Slot.DiskId() is { } id && id != ImageOf(top) && FindDisk(address) is null ? top : null;
+        var top = FindAddress(id) is { } volume && PartOf(volume) != DiskPart.Retired ? TopOf(volume) : null;
+        return top is not null && (IdOf(top) == id || top.Slot.DiskId() is null) ? top : null;
     }
 
     /// <summary>The UUID in a volume's permanent path: the disk's id for a top, and otherwise the volume's own UUID.</summary>

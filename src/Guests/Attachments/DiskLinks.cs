@@ -37,7 +37,7 @@ sealed partial class DiskLinks(string folder, string store)
     public static string NameOf(Guid disk, VolumeInfo volume)
     {
         var name = string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64));
-        return $"{Unsafe().Replace(name, "_")}{SourceLabel.SuffixOf(volume)}.{disk}";
+        return $"{Unsafe().Replace(name, "_")}{SourceLabel.SuffixOf(disk, volume)}.{disk}";
     }
 
     /// <returns>

@@ -14,7 +14,16 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     /// <param name="stored">Supplies the disks whose paths have become invalid through a merge or move on another host.</param>
     public async Task<DomainXml> MakePortableAsync(DomainXml domain, DomainXml? stored = null)
     {
-        var found = await ResolveAsync(stored is null ? domain : await WithLabelsAsync(domain, stored));
+        var labelled = stored is null ? domain : await WithLabelsAsync(domain, stored);
+        var found = await ResolveAsync(labelled);
+        var exchanged = stored?.Disks.Where(disk => found.TryGetValue(disk.Target, out var one)
+            && PortableXml.IdOf(disk) is { } id && id != IdOf(one.Source)).Select(disk => disk.Target).ToList();
+        if (exchanged is [_, ..])
+        {
+            // It is not an edit if only a backing volume leads to the other disk, as after the deletion of a branch.
+            found = await ResolveAsync(PortableXml.Edit(labelled, copy =>
+                copy.Disks.Where(disk => exchanged.Contains(disk.Target)).Select(disk => disk.Element).Elements("backingStore").Remove()));
+        }
         return PortableXml.Edit(domain, copy =>
         {
             PortableXml.Clean(copy);
@@ -31,7 +40,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable, IReadOnlyList<VolumeInfo>? all = null)
     {
         var doubtful = portable.Disks.Where(disk => PortableXml.IsBranchWithoutId(disk)
-            || disk.ReadOnly && PortableXml.ImageOf(disk) is not null && !SourceLabel.HasTime(disk)).ToList();
+            || disk.ReadOnly && PortableXml.ImageOf(disk) is not null && !SourceLabel.HasSuffix(disk)).ToList();
         var found = doubtful is [] ? [] : await ResolveAsync(portable, all);
         var targets = doubtful.FindAll(disk => found.TryGetValue(disk.Target, out var one) && Completes(one.Source, disk))
             .ConvertAll(disk => disk.Target);
@@ -53,10 +62,11 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             PortableXml.SetRevision(copy, revision);
             foreach (var disk in copy.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
             {
-                disk.Element.ReplaceWith(found.TryGetValue(disk.Target, out var one) ? XElement.Parse(one.Source.Local)
+                var source = found.TryGetValue(disk.Target, out var one) ? one.Source
                     : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{PortableXml.AliasOf(disk)}' with image "
                         + $"{PortableXml.ImageOf(disk)}, is in no domain of this host. Restore it, register the guest without it, or run "
-                        + $"'spm guest unregister {Shell.Word(copy.Name)}'."));
+                        + $"'spm guest unregister {Shell.Word(copy.Name)}'.");
+                DiskMetadata.Replace(copy, disk, XElement.Parse(source.Local), IdOf(source));
             }
         });
     }
@@ -154,14 +164,16 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
 
         var asDisks = await ResolveAsync(Labelled(_ => true));
         var confirmed = stored.Disks.Where(disk => asDisks.TryGetValue(disk.Target, out var one)
-            && PortableXml.IdOf(new DomainDisk(XElement.Parse(one.Source.Portable))) == PortableXml.IdOf(disk));
+            && IdOf(one.Source) == PortableXml.IdOf(disk));
         return Labelled(disk => confirmed.Any(one => one.ReadOnly && one.Target == disk.Target));
     }
+
+    static Guid IdOf(DiskSourceReply source) => PortableXml.IdOf(new DomainDisk(XElement.Parse(source.Portable)))!.Value;
 
     static bool Completes(DiskSourceReply source, DomainDisk recorded)
     {
         var (current, id) = (new DomainDisk(XElement.Parse(source.Portable)), PortableXml.IdOf(recorded));
-        return PortableXml.IsBranchWithoutId(recorded) || SourceLabel.HasTime(current)
+        return PortableXml.IsBranchWithoutId(recorded) || SourceLabel.HasSuffix(current)
             || $"{id}" == source.Volume && id != PortableXml.IdOf(current);
     }
 
@@ -175,11 +187,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     static VolumeInfo? Find(DomainDisk disk, Guid image, DiskMap disks)
     {
         var source = disk.Element.Element("source")!;
-        var alias = PortableXml.AliasOf(disk);
-        if (disks.BranchBehind(PortableXml.IdOf(disk)!.Value) is { } branch && AliasInXml(branch) != alias
-            && alias?.Contains('@', StringComparison.Ordinal) != true)
+        if (SourceLabel.BranchOf(disk) is { } branch)
         {
-            return null;
+            return disks.FindRecorded(branch);
         }
         if (Guid.TryParse((string?)source.Attribute("disk"), out var id))
         {
@@ -189,7 +199,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         {
             return SourceLabel.NamesOtherSnapshot(disk, image, found) ? null : found;
         }
-        return disks.TopsIn(image).Where(top => AliasInXml(top) == alias).ToList() is [var only] ? only : null;
+        return disks.TopsIn(image).Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
     }
 
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
@@ -197,8 +207,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
         var source = new XElement("source", element.Elements("source").Elements("seclabel"), DomainEditor.ContentOptionsOf(disk));
         source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
-        // Earlier releases would take an attribute of its own for an edit, but they ignore the alias.
-        source.SetAttributeValue("alias", AliasInXml(top) + SourceLabel.SuffixOf(top) is { Length: > 0 } alias ? alias : null);
+        // Earlier releases would take an attribute of its own for an edit, but they ignore a reader's alias.
+        var suffix = disk.ReadOnly ? SourceLabel.SuffixOf(id, top) : "";
+        source.SetAttributeValue("alias", AliasInXml(top) + suffix is { Length: > 0 } alias ? alias : null);
         if (!disk.ReadOnly && id != top.Slot!.Image)
         {
             source.SetAttributeValue("branch", "yes");

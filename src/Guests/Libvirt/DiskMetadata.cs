@@ -7,22 +7,18 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>R52: records in a libvirt domain's metadata which disk each source without a permanent path stands for.</summary>
 /// <remarks>
 /// Such a source names a volume, which a merge can pass to another disk. The id cannot be part of the NBD export name, because a live
-/// merge writes that name into a qcow2 header, where version 1.1.0 would refuse it. Each storage domain has its own element. Its
-/// namespace starts like that of a run, so that every version leaves it out of registered definitions.
+/// merge writes that name into a qcow2 header, where version 1.1.0 would refuse it. Each drive has an entry, which counts only while the
+/// drive has that source. Its namespace starts like that of a run, so that every version leaves it out of registered definitions.
 /// <code>
-/// &lt;disks xmlns="urn:ovirt-spm:run:disks:DOMAIN"&gt;&lt;source path="SOCKET" disk="ID"/&gt;&lt;/disks&gt;
+/// &lt;source xmlns="urn:ovirt-spm:run:drive:vda" path="SOCKET" disk="ID"/&gt;
 /// </code>
 /// </remarks>
 sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 {
-    public const string NamespacePrefix = SavedGuests.NamespacePrefix + "disks:";
-
     static readonly string[] Folders = ["/etc/libvirt/qemu", "/run/libvirt/qemu"];
 
     readonly SemaphoreSlim writing = new(1);
     DateTime[] examined = [];
-
-    XNamespace Namespace => NamespacePrefix + host.Membership.ControlArea.Uuid;
 
     /// <returns>Null if nothing is recorded, and the empty UUID if the disk was already deleted when its source was recorded.</returns>
     public static Guid? IdOf(DomainDisk disk)
@@ -31,10 +27,25 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         {
             return null;
         }
-        var entry = disk.Element.Ancestors("domain").Elements("metadata").Elements()
-            .Where(list => list.Name.NamespaceName.StartsWith(NamespacePrefix, StringComparison.Ordinal)).Elements()
-            .FirstOrDefault(source => (string?)source.Attribute("path") == top.Path);
-        return Guid.TryParse((string?)entry?.Attribute("disk"), out var id) ? id : null;
+        var entry = disk.Element.Ancestors("domain").Elements("metadata").Elements(NameOf(disk)).FirstOrDefault();
+        return (string?)entry?.Attribute("path") == top.Path && Guid.TryParse((string?)entry.Attribute("disk"), out var id) ? id : null;
+    }
+
+    /// <summary>Replaces a drive in XML that is about to be defined, and records its disk if the new source needs that.</summary>
+    public static void Replace(DomainXml domain, DomainDisk drive, XElement element, Guid id)
+    {
+        drive.Element.ReplaceWith(element);
+        var (disk, name) = (new DomainDisk(element), NameOf(drive));
+        if (disk.Layers is not [{ Type: "network" }, ..] || !StandsForDisk(disk))
+        {
+            return;
+        }
+        if (domain.Root.Element("metadata") is not { } metadata)
+        {
+            domain.Root.Element("uuid")!.AddAfterSelf(metadata = new XElement("metadata"));
+        }
+        metadata.Elements(name).Remove();
+        metadata.Add(new XElement(name, new XAttribute(XNamespace.Xmlns + "spm", name.NamespaceName), AttributesOf(disk, id)));
     }
 
     /// <summary>Records the sources that users, libvirt or an earlier version have written since the last call.</summary>
@@ -45,8 +56,8 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         {
             return;
         }
-        var outdated = Folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml")).Where(IsOutdated);
-        foreach (var domain in outdated.Select(one => one.Uuid).Distinct())
+        var incomplete = Folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml")).Where(domain => Unrecorded(domain, null).Any());
+        foreach (var domain in incomplete.Select(one => one.Uuid).Distinct())
         {
             try
             {
@@ -61,9 +72,9 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         examined = modified;
     }
 
-    /// <summary>Adds the missing entries to a running domain and to its definition, and removes those without a source.</summary>
-    /// <param name="attached">A volume that the user has just attached. Its entry is replaced.</param>
-    public async Task RecordAsync(Guid domain, Guid? attached = null)
+    /// <summary>Adds the missing entries to a running domain and to its definition.</summary>
+    /// <param name="attached">The target of a drive that the user has just given a disk. Its entry is replaced.</param>
+    public async Task RecordAsync(Guid domain, string? attached = null)
     {
         await writing.WaitAsync();
         try
@@ -81,52 +92,42 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         }
     }
 
-    /// <summary>The elements that need an entry. Those of a guest that is managed by hand stand for the volumes that they name.</summary>
-    List<PoolDisk> SourcesOf(DomainXml domain)
-    {
-        var found = poolDisks.Of(domain);
-        return poolDisks.IsManagedByHand(domain, found) ? [] : [.. found.Where(one => !poolDisks.IsLinked(one) && StandsForDisk(one.Xml))];
-    }
-
     static bool StandsForDisk(DomainDisk disk) => !disk.ReadOnly || SourceLabel.FollowsDisk(disk);
 
-    static Guid? PresentIdOf(Guid uuid, IReadOnlyList<VolumeInfo> all, DiskMap map)
+    static XName NameOf(DomainDisk disk) => XName.Get("source", $"{SavedGuests.NamespacePrefix}drive:{disk.Target}");
+
+    static XAttribute[] AttributesOf(DomainDisk disk, Guid id) => [new("path", disk.Layers[0].Path), new("disk", id)];
+
+    static Guid? PresentIdOf(Guid uuid, IReadOnlyList<VolumeInfo> all)
     {
         if (all.FirstOrDefault(one => one.Uuid == uuid) is not { Slot: not null } volume)
         {
             return null;
         }
+        var map = DiskMap.Of(all);
         return map.IdOf(volume) ?? (map.PartOf(volume) == DiskPart.Snapshot ? Guid.Empty : null);
     }
 
-    IEnumerable<(string? Path, string? Disk)> EntriesOf(DomainXml domain) =>
-        domain.Root.Elements("metadata").Elements(Namespace + "disks").Elements()
-            .Select(source => ((string?)source.Attribute("path"), (string?)source.Attribute("disk")));
-
-    bool IsOutdated(DomainXml domain) =>
-        !EntriesOf(domain).Select(entry => entry.Path).ToHashSet().SetEquals(SourcesOf(domain).Select(disk => disk.Xml.Layers[0].Path));
-
-    async Task WriteAsync(DomainXml domain, Guid? attached)
+    /// <remarks>The sources that a user has written for a guest that is managed by hand stand for the volumes that they name.</remarks>
+    IEnumerable<PoolDisk> Unrecorded(DomainXml domain, string? attached)
     {
-        var sources = SourcesOf(domain);
-        var all = sources is [] ? [] : await host.Volumes.ReadAsync();
-        var map = DiskMap.Of(all);
-        HashSet<(string? Path, string? Disk)> wanted = [];
-        foreach (var disk in sources)
+        var found = poolDisks.Of(domain);
+        return found.Where(disk => !poolDisks.IsLinked(disk) && StandsForDisk(disk.Xml))
+            .Where(disk => disk.Xml.Target == attached || IdOf(disk.Xml) is null && !poolDisks.IsManagedByHand(domain, found));
+    }
+
+    async Task WriteAsync(DomainXml domain, string? attached)
+    {
+        IReadOnlyList<VolumeInfo>? all = null;
+        foreach (var disk in Unrecorded(domain, attached))
         {
-            var volume = disk.Ids.First();
-            var kept = volume == attached ? null : IdOf(disk.Xml);
-            if ((kept ?? PresentIdOf(volume, all, map)) is { } id)
+            if (PresentIdOf(disk.Ids.First(), all ??= await host.Volumes.ReadAsync()) is { } id)
             {
-                wanted.Add((disk.Xml.Layers[0].Path, $"{id}"));
+                var name = NameOf(disk.Xml);
+                await Virsh.RunAsync(
+                    "metadata", $"{domain.Uuid}", domain.IsRunning ? "--live" : "--config", "--uri", name.NamespaceName, "--key", "spm",
+                    $"--set={new XElement(name.LocalName, AttributesOf(disk.Xml, id))}");
             }
         }
-        if (wanted.SetEquals(EntriesOf(domain)))
-        {
-            return;
-        }
-        var entries = wanted.Select(one => new XElement("source", new XAttribute("path", one.Path!), new XAttribute("disk", one.Disk!)));
-        string[] change = wanted.Count == 0 ? ["--remove"] : ["--key", "spm", $"--set={new XElement("disks", entries)}"];
-        await Virsh.RunAsync("metadata", $"{domain.Uuid}", [domain.IsRunning ? "--live" : "--config", "--uri", $"{Namespace}", .. change]);
     }
 }

@@ -42,7 +42,8 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public void RefuseShadowing(DomainXml domain, List<string> files, IReadOnlyList<VolumeInfo> all)
     {
         var disks = DiskMap.Of(all);
-        var paths = disks.Tops.Select(top => links.PathOf(DiskLinks.NameOf(disks.AddressOf(top), top)));
+        var paths = disks.Tops.Select(top => links.PathOf(DiskLinks.NameOf(disks.AddressOf(top), top)))
+            .SelectMany(path => new[] { path, path.Replace(SourceLabel.BranchSuffix, "", StringComparison.Ordinal) });
         if (paths.FirstOrDefault(files.Contains) is { } path)
         {
             throw Refusal.Conflict($"{path} is a local file that hides the pool's disk of that name. If it has the guest's data, run "
@@ -64,24 +65,26 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null)
     {
         disks ??= DiskMap.Of(all);
-        if (DiskMetadata.IdOf(disk.Xml) is not { } id)
+        if (RecordedIdOf(disk.Xml) is not { } id)
         {
-            return IsPathOfDeletedBranch(disk.Layers.First().Path, disks) ? null : FindByLayers(disk, all, disks);
+            return FindByLayers(disk, all, disks);
         }
-        // A reader stays on the parent of a manual overlay.
-        var (named, top) = (FindByLayers(disk.WithoutBacking(), all, disks), disks.FindRecorded(id));
-        return top is not null && named is not null && disks.TopOf(named)?.Uuid == top.Uuid ? named : top;
+        // An NBD reader stays on the parent of a manual overlay, which gets its own UUID as its id if the overlay is pulled.
+        var read = SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
+        var stays = read is not null && (disks.IdOf(read) == id || disks.IdOf(read) == read.Uuid);
+        return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id);
     }
 
     /// <summary>Whether an element that names this top's volume, in any storage domain, was written for another disk.</summary>
     public static bool StandsForOtherDisk(DomainDisk disk, VolumeInfo top, DiskMap disks) =>
-        DiskMetadata.IdOf(disk) is { } id ? disks.FindRecorded(id)?.Uuid != top.Uuid : IsPathOfDeletedBranch(disk.Layers[0].Path, disks);
+        RecordedIdOf(disk) is { } id && disks.FindRecorded(id)?.Uuid != top.Uuid;
 
-    /// <summary>Like <see cref="TopOf"/>, for a writable NBD element that may have the sockets of the disk's former domain.</summary>
+    /// <summary>Like <see cref="TopOf"/>, for an NBD element that may have the sockets of the disk's former domain.</summary>
     public static VolumeInfo? TopBehindSockets(DomainDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
     {
         var names = disk.Layers.Select(layer => layer.Type == "network" ? VolumeAt(layer.Path) : null).ToList();
-        return disk.ReadOnly || names.Contains(null) ? null : TopOf(new PoolDisk(disk, 0, names), all, disks);
+        var isDisk = !disk.ReadOnly || RecordedIdOf(disk) is not null;
+        return isDisk && !names.Contains(null) ? TopOf(new PoolDisk(disk, 0, names), all, disks) : null;
     }
 
     /// <returns>The pool's chain for the disk, the top first.</returns>
@@ -146,20 +149,16 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public static bool EndsWithUuid(string path) =>
         DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(path.Replace("--", "-", StringComparison.Ordinal));
 
-    static bool IsPathOfDeletedBranch(string path, DiskMap disks)
-    {
-        // A snapshot's own path contains '@'.
-        var name = Path.GetFileName(path);
-        return DiskLinks.Parse(name) is (var id, IsDisk: true) && !name.Contains('@', StringComparison.Ordinal)
-            && disks.BranchBehind(id) is { } branch && name != DiskLinks.NameOf(id, branch);
-    }
+    static Guid? RecordedIdOf(DomainDisk disk) => SourceLabel.BranchOf(disk) ?? DiskMetadata.IdOf(disk);
 
     static VolumeInfo? FindByLayers(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)
     {
         foreach (var (depth, (id, isDisk)) in disk.Names.OfType<(Guid, bool)>().Index())
         {
             var volume = isDisk ? disks.FindAddress(id) : all.FirstOrDefault(one => one.Uuid == id);
-            if (volume?.Slot is { } slot && (depth == 0 || slot.Role != VolumeRole.Shared))
+            // A backing volume says nothing about the disk if it is a template, or if its image has several disks.
+            if (volume?.Slot is { } slot
+                && (depth == 0 || slot.Role != VolumeRole.Shared && (isDisk || disks.TopsIn(slot.Image).Count < 2)))
             {
                 if (disk.Xml.ReadOnly)
                 {

@@ -57,11 +57,12 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             await (defined is not null ? StoreAsync(stored, Renewed(defined, fresh))
                 : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
         }
+        var target = new DomainDisk(fresh).Target;
         if (host.Volumes.Present(top).IsSocket)
         {
-            await Metadata.RecordAsync(live.Uuid, attached: top.Uuid);
+            await Metadata.RecordAsync(live.Uuid, attached: target);
         }
-        return new PlugDiskReply(live.Name, new DomainDisk(fresh).Target, isLive);
+        return new PlugDiskReply(live.Name, target, isLive);
     }
 
     /// <param name="follow">Called after each change of the domain.</param>
@@ -114,6 +115,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     {
         if (await Virsh.StoredAsync(domain) is not { } stored)
         {
+            // A transient domain no longer exists if its guest has stopped during the task.
+            await Metadata.RecordAsync(domain).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return;
         }
         var all = await host.Volumes.ReadAsync();
@@ -147,8 +150,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// <summary>A writable disk's element for its present chain, with the same options and the same data path.</summary>
     public XElement Current(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
-        var id = DiskMap.Of(all).AddressOf(top);
-        var name = disk.Layers.Zip(disk.Names).Where(one => one.Second == (id, true)).Select(one => one.First.Path).FirstOrDefault();
+        var name = disk.Layers.Zip(disk.Names).Where(layer => layer.Second is (_, true)).Select(layer => layer.First.Path).FirstOrDefault();
         var fresh = poolDisks.IsLinked(disk) || disk.Layers.First().Type != "network"
             ? Element(top, all, readOnly: false, Path.GetFileName(name))
             : LibvirtDisk.Element([.. SnapshotList.ChainOf(top, all).Select(poolDisks.SocketOf)]);
@@ -203,7 +205,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             // The running guest may be on a socket only because of its cache mode, which the definition corrects.
             var top = tops[disk.Target];
-            disk.Element.ReplaceWith(Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null)));
+            var element = Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null));
+            DiskMetadata.Replace(stored, disk, element, DiskMap.Of(all).AddressOf(top));
         }
         await Virsh.DefineAsync(stored);
     }

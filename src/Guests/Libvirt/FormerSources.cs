@@ -82,7 +82,8 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
             if (disk.Names is [(var id, true), ..])
             {
                 var namesVolume = isTop && map.AddressOf(top) != id && all.Any(volume => volume.Uuid == id);
-                if (namesVolume || isSnapshot && disk.Xml.ReadOnly && !SourceLabel.HasTime(disk.Xml))
+                var needsSuffix = (isTop || disk.Xml.ReadOnly) && SourceLabel.SuffixOf(map.AddressOf(top), top).Length > 0;
+                if (namesVolume || needsSuffix && !SourceLabel.HasSuffix(disk.Xml))
                 {
                     yield return editor.Relinked(disk.Xml, top, all);
                 }

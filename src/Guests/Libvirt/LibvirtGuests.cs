@@ -72,12 +72,13 @@ sealed partial class LibvirtGuests(
                 disks.RefuseUnready(needsHostId: true);
                 var all = await disks.SettledAsync([.. disk.Ids], toWrite: !disk.Xml.ReadOnly);
                 await VerifyAsync(domain, [disk], all, incoming: false);
+                var before = disks.List.All;
                 var attachment = await AttachAsync(domain, disk, all, incoming: false);
                 try
                 {
                     await plug();
                 }
-                catch (Refusal)
+                catch (Refusal) when (!before.Exists(one => !one.HasEnded && (one.Disk, one.Guest) == (attachment.Disk, attachment.Guest)))
                 {
                     await managed.ReleaseAsync([attachment]);
                     throw;

@@ -34,6 +34,39 @@ public sealed class DeletedDiskTests
     }
 
     [Fact]
+    public async Task R52_a_registered_guest_keeps_its_branch_and_takes_no_other_disk_for_an_edit()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        var defined = await pool.A.DoAsync($"""
+            spm disk create os 16M; spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm os; spm guest attach vm trial; spm guest register vm; virsh dumpxml vm
+            """);
+        Assert.Contains("drive:vdb", defined);
+
+        var sources = await pool.A.DoAsync("spm disk compact trial >/dev/null; spm guest start vm; virsh domblklist vm; virsh destroy vm");
+        var branch = (await pool.A.TypeAsync("spm volume info trial --json")).Succeeded().Json.GetProperty("volume").GetString();
+        Assert.Matches($"vdb +{branch}", sources);
+
+        // A definition of version 1.1.0 has no entries.
+        await pool.A.DoAsync("spm disk delete trial --yes; virsh dumpxml vm | sed /spm:source/d | virsh define /dev/stdin");
+        await pool.A.RefusedAsync("spm guest start vm", "is in no domain of this host");
+    }
+
+    [Fact]
+    public async Task R52_attaching_a_branch_again_does_not_give_it_to_the_drive_of_the_deleted_disk()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm db --read-only
+            spm disk snapshot db monday; spm volume create --parent db@monday --alias trial; spm guest attach vm trial --read-only
+            spm disk delete db --yes; spm volume merge trial; spm guest attach vm trial --read-only
+            """);
+
+        await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+    }
+
+    [Fact]
     public async Task G7_a_save_file_names_its_branch_after_a_live_snapshot_without_the_record_of_its_host()
     {
         await using var pool = await LibvirtPool.StartAsync("block");

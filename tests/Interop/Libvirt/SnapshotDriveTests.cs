@@ -33,17 +33,19 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync("virsh detach-disk vm vda --config; virsh start vm; virsh destroy vm");
     }
 
-    [Fact]
-    public async Task An_NBD_element_is_corrected_after_a_merge_and_a_move()
+    [Theory]
+    [InlineData("")]
+    [InlineData("--read-only")]
+    public async Task An_NBD_element_is_corrected_after_a_merge_and_a_move(string mode)
     {
         await using var pool = await LibvirtPool.StartAsync("block", "file");
         await pool.A.DoAsync($"""
             spm disk create db 16M --domain main; spm disk snapshot db monday
-            {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm db
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm db {mode}
             spm snapshot delete db monday; spm disk move db --to-domain next
             """);
 
-        Assert.Contains("is vda of", await pool.A.DoAsync("spm guest attach vm db; virsh start vm; virsh destroy vm"));
+        Assert.Contains("is vda of", await pool.A.DoAsync($"spm guest attach vm db {mode}; virsh start vm; virsh destroy vm"));
     }
 
     [Fact]
@@ -70,11 +72,12 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync($"""
             spm disk create maps 16M; spm disk create logs 16M; spm disk snapshot logs monday
             {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm volume create --parent logs@monday --alias trial; spm guest attach vm trial
             spm guest attach vm maps --cdrom; spm guest attach vm logs@monday --read-only; {register}
             """);
         var labelled = await pool.A.DoAsync("virsh domblklist vm | tee /run/labelled");
         await pool.A.KillAsync("node", "TERM");
-        await pool.A.DoAsync("virsh dumpxml vm | sed -E 's/@@[0-9]+|:[0-9]{19}//' | virsh define /dev/stdin");
+        await pool.A.DoAsync("virsh dumpxml vm | sed -E 's/@@[0-9]+|@@branch|:[0-9]{19}//' | virsh define /dev/stdin");
         Assert.NotEqual(labelled, await pool.A.DoAsync("virsh domblklist vm"));
 
         await pool.A.StartNodeAsync();
@@ -139,13 +142,13 @@ public sealed class SnapshotDriveTests
             spm guest attach vm trial --read-only; spm guest attach vm trial@first --read-only
             """);
 
-        Assert.Matches(@"(?s)vda .*/trial\..*vdb .*/trial@first@@", await pool.A.DoAsync("virsh domblklist vm"));
+        Assert.Matches(@"(?s)vda .*/trial@@branch\..*vdb .*/trial@first@@", await pool.A.DoAsync("virsh domblklist vm"));
 
         // Version 1.1.0 named a disk that has a branch by its top volume.
         var before = await pool.A.DoAsync("virsh domblklist vm");
         var top = (await pool.A.TypeAsync("spm volume info trial --json")).Succeeded().Json.GetProperty("volume").GetString();
         await pool.A.KillAsync("node", "TERM");
-        await pool.A.DoAsync($"virsh dumpxml vm | sed -E 's|/trial[.][0-9a-f-]+|/trial.{top}|' | virsh define /dev/stdin");
+        await pool.A.DoAsync($"virsh dumpxml vm | sed -E 's|/trial@@branch[.][0-9a-f-]+|/trial.{top}|' | virsh define /dev/stdin");
         Assert.NotEqual(before, await pool.A.DoAsync("virsh domblklist vm"));
         await pool.A.StartNodeAsync();
         await pool.A.UntilAsync("the path is corrected", $"virsh domblklist vm | grep vda | grep -v {top}");
