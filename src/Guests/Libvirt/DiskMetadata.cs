@@ -15,6 +15,8 @@ namespace OvirtSpm.Guests.Libvirt;
 /// </remarks>
 sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 {
+    const string NamespacePrefix = SavedGuests.NamespacePrefix + "drive:";
+
     static readonly string[] Folders = ["/etc/libvirt/qemu", "/run/libvirt/qemu"];
 
     readonly SemaphoreSlim writing = new(1);
@@ -56,8 +58,9 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         {
             return;
         }
-        var incomplete = Folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml")).Where(domain => Unrecorded(domain, null).Any());
-        foreach (var domain in incomplete.Select(one => one.Uuid).Distinct())
+        var outdated = Folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml"))
+            .Where(domain => Unrecorded(domain, null).Any() || Leftovers(domain).Any());
+        foreach (var domain in outdated.Select(one => one.Uuid).Distinct())
         {
             try
             {
@@ -72,7 +75,7 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         examined = modified;
     }
 
-    /// <summary>Adds the missing entries to a running domain and to its definition.</summary>
+    /// <summary>Adds the missing entries to a running domain and to its definition, and removes those without a source.</summary>
     /// <param name="attached">The target of a drive that the user has just given a disk. Its entry is replaced.</param>
     public async Task RecordAsync(Guid domain, string? attached = null)
     {
@@ -94,7 +97,14 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 
     static bool StandsForDisk(DomainDisk disk) => !disk.ReadOnly || SourceLabel.FollowsDisk(disk);
 
-    static XName NameOf(DomainDisk disk) => XName.Get("source", $"{SavedGuests.NamespacePrefix}drive:{disk.Target}");
+    static XName NameOf(DomainDisk disk) => XName.Get("source", NamespacePrefix + disk.Target);
+
+    static IEnumerable<XName> Leftovers(DomainXml domain) => domain.Root.Elements("metadata").Elements().Select(entry => entry.Name)
+        .Where(name => name.NamespaceName.StartsWith(NamespacePrefix, StringComparison.Ordinal))
+        .Except(domain.Disks.Where(disk => IdOf(disk) is not null).Select(NameOf));
+
+    static Task<string> ChangeAsync(DomainXml domain, XName entry, params string[] change) =>
+        Virsh.RunAsync("metadata", $"{domain.Uuid}", [domain.IsRunning ? "--live" : "--config", "--uri", entry.NamespaceName, .. change]);
 
     static XAttribute[] AttributesOf(DomainDisk disk, Guid id) => [new("path", disk.Layers[0].Path), new("disk", id)];
 
@@ -118,15 +128,17 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 
     async Task WriteAsync(DomainXml domain, string? attached)
     {
+        foreach (var entry in Leftovers(domain))
+        {
+            await ChangeAsync(domain, entry, "--remove");
+        }
         IReadOnlyList<VolumeInfo>? all = null;
         foreach (var disk in Unrecorded(domain, attached))
         {
             if (PresentIdOf(disk.Ids.First(), all ??= await host.Volumes.ReadAsync()) is { } id)
             {
                 var name = NameOf(disk.Xml);
-                await Virsh.RunAsync(
-                    "metadata", $"{domain.Uuid}", domain.IsRunning ? "--live" : "--config", "--uri", name.NamespaceName, "--key", "spm",
-                    $"--set={new XElement(name.LocalName, AttributesOf(disk.Xml, id))}");
+                await ChangeAsync(domain, name, "--key", "spm", $"--set={new XElement(name.LocalName, AttributesOf(disk.Xml, id))}");
             }
         }
     }

@@ -105,6 +105,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             await release();
         }
         await (stored is null ? follow(removed) : Task.CompletedTask);
+        if (!poolDisks.IsLinked(found))
+        {
+            await Metadata.RecordAsync(live.Uuid);
+        }
         return removed;
     }
 

@@ -222,7 +222,8 @@ sealed class GuestWalk
         var used = site.Step(host, DefinitionAction.Users).Users!.SelectMany(user => user.Disks).Select(disk => disk.Volume).ToList();
         var (stored, defined) = (site.Stored()!, GuestSite.DefinedOn(host));
         var isOutdated = defined is not null && PortableXml.RevisionOf(defined) is { } mark && mark[^12..] != stored.Revision[^12..];
-        var texts = string.Concat(stored.Xml, isOutdated ? null : defined?.Root, host.Libvirt.Running?.Root);
+        var texts = string.Concat(
+            stored.Xml, isOutdated ? null : defined?.Root.Element("devices"), host.Libvirt.Running?.Root.Element("devices"));
         Assert.True(GuestSite.Disks.All(disk => used.Contains(disk) == texts.Contains(disk)),
             $"H15: the guest uses {string.Join(' ', used)}");
     }

@@ -64,6 +64,7 @@ public sealed class DeletedDiskTests
             """);
 
         await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+        Assert.DoesNotContain("drive:vda", await pool.A.DoAsync("spm guest detach vm vda; virsh dumpxml vm"));
     }
 
     [Fact]
