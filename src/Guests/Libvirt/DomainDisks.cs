@@ -69,9 +69,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         {
             return FindByLayers(disk, all, disks);
         }
-        // An NBD reader stays on the parent of a manual overlay, which gets its own UUID as its id if the overlay is pulled.
+        // An NBD reader stays on the parent of a manual overlay, which gets an id of its own if the overlay is pulled.
         var read = SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
-        var stays = read is not null && (disks.IdOf(read) == id || disks.IdOf(read) == read.Uuid);
+        var stays = read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read));
         return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id);
     }
 

@@ -65,21 +65,22 @@ static class DiskIds
     }
 
     /// <summary>Gives a parent an id of its own before it loses a child and becomes a disk beside the one that it was part of.</summary>
-    /// <param name="deleted">The volume that is about to be deleted, if any. A parent may inherit the id of that disk.</param>
-    public static async Task SeparateAsync(VolumeInfo? parent, ImageWork work, Guid? deleted = null)
+    /// <param name="leaving">The volume above it that is about to be pulled or deleted.</param>
+    /// <param name="isDeleted">A parent may inherit the id of a deleted disk.</param>
+    public static async Task SeparateAsync(VolumeInfo? parent, VolumeInfo leaving, ImageWork work, bool isDeleted = false)
     {
         if (parent?.Slot is not { Role: not VolumeRole.Shared } slot || slot.IsSnapshot())
         {
             return;
         }
         var disks = DiskMap.Of(work.Volumes);
-        if (disks.HolderOfIdOf(parent) is not { } holder || holder.Uuid == deleted)
+        if (disks.HolderOfIdOf(parent) is not { } holder || isDeleted && holder.Uuid == leaving.Uuid)
         {
             return;
         }
         if (disks.IdOf(parent) == disks.IdOf(holder))
         {
-            if (deleted is not null)
+            if (SnapshotList.ChainOf(holder, work.Volumes).All(layer => layer.Uuid != leaving.Uuid))
             {
                 // The holder is based on this parent, which therefore stays one.
                 return;
@@ -87,7 +88,7 @@ static class DiskIds
             // An unlabeled top would inherit the parent's new label.
             await LabelAsync(holder, disks.IdOf(holder), work);
         }
-        await LabelAsync(parent, disks.AddressOf(parent), work);
+        await LabelAsync(parent, SeparatedId.For(parent, holder, disks), work);
     }
 
     static async Task LabelAsync(VolumeInfo volume, Guid? id, ImageWork work)

@@ -25,7 +25,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             await RefuseBusyAsync(top);
             snapshots = request.WithSnapshots ? SnapshotsOf(top, request.KeepParents) : [];
             await RefuseActiveAsync(top, snapshots);
-            await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), work, deleted: top.Uuid);
+            await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), top, work, isDeleted: true);
             total = await remove(top, request, id, Step(0));
         }
         foreach (var (index, snapshot) in snapshots.Index())

@@ -131,7 +131,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
             ImageWork.RefuseOverfull(lower, "cannot be a merge target", slot => Prepared(slot).WithPartOf(upper.Uuid));
             if (asked is { Pulls: true, DeletesSnapshot: false })
             {
-                await DiskIds.SeparateAsync(lower, work);
+                await DiskIds.SeparateAsync(lower, upper, work);
             }
             await MarkAsync(upper, (asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
                 : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" }).On);

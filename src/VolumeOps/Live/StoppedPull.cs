@@ -28,7 +28,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
 
         await (lower.Slot!.Format == VolumeFormat.Cow ? MeasureAsync(upper, lower) : Task.CompletedTask);
         await work.CopyAboveReserveAsync(stop => CopyAsync(upper, progress, stop), CancellationToken.None);
-        await DiskIds.SeparateAsync(work.Find(lower.Name), work);
+        await DiskIds.SeparateAsync(work.Find(lower.Name), upper, work);
         await work.WriteSlotAsync(upper, slot => mark.On(ImageWork.Raise(slot, asked.ExpectedGeneration)));
         return upper.Uuid;
     }

@@ -8,6 +8,7 @@ namespace OvirtSpm.Block.Tests.Spm;
 public sealed class DiskIdentityProperties
 {
     readonly HashSet<string?> seenIds = [];
+    readonly HashSet<(string Volume, string? Disk)> seenLayers = [];
     readonly HashSet<string> done = [];
     BlockStoragePool pool = null!;
     Random random = null!;
@@ -26,11 +27,55 @@ public sealed class DiskIdentityProperties
         {
             before = await pool.AskAsync(new ListVolumesRequest());
             seenIds.UnionWith(before.Select(volume => volume.Disk));
+            seenLayers.UnionWith(before.Select(volume => (volume.Volume, volume.Disk)));
             await StepAsync();
             Assert.Distinct(after.Where(VolumePart.IsTop).Select(top => top.Disk));
+            // An id returns only with a layer of its own disk, as when the snapshots above a named parent are deleted.
+            var returned = after.Where(VolumePart.IsTop)
+                .Where(top => seenIds.Contains(top.Disk) && before.All(one => one.Disk != top.Disk));
+            Assert.All(returned, top => Assert.Contains((top.Volume, top.Disk), seenLayers));
             Assert.DoesNotContain(after, volume => volume.Part == VolumePart.Unfinished);
         }
         Assert.Superset(new HashSet<string> { "create", "branch", "overlay", "snapshot", "revert", "pull", "merge", "delete" }, done);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_parent_gets_a_new_id_each_time_that_an_overlay_is_pulled_off_it(bool deletesOverlays)
+    {
+        (pool, _, _) = await TestPool.LeadAsync();
+        random = new Random(1);
+        var parent = await pool.AskAsync(Overlay(null));
+        for (var round = 0; round < 5; round++)
+        {
+            Assert.True(seenIds.Add(parent.Disk), $"round {round} has reused an id");
+            var overlay = await pool.AskAsync(Overlay(parent));
+            // Without a guest, a pull keeps the parent only if it has another child.
+            var sibling = await pool.AskAsync(Overlay(parent));
+            await pool.AskAsync(new VolumeChange.Pull(parent.Volume) { Volume = overlay.Volume });
+            await pool.AskAsync(new DeleteVolumeRequest(sibling.Volume));
+            Assert.Equal(parent.Disk, (await pool.AskAsync(new GetVolumeRequest(overlay.Volume))).Disk);
+            if (deletesOverlays)
+            {
+                await pool.AskAsync(new DeleteVolumeRequest(overlay.Volume));
+            }
+            parent = await pool.AskAsync(new GetVolumeRequest(parent.Volume));
+        }
+    }
+
+    [Fact]
+    public async Task A_parent_keeps_its_id_when_a_second_overlay_is_pulled_off_it()
+    {
+        (pool, _, _) = await TestPool.LeadAsync();
+        random = new Random(1);
+        var parent = await pool.AskAsync(Overlay(null));
+        var (first, second) = (await pool.AskAsync(Overlay(parent)), await pool.AskAsync(Overlay(parent)));
+
+        await pool.AskAsync(new VolumeChange.Pull(parent.Volume) { Volume = second.Volume });
+        await pool.AskAsync(new DeleteVolumeRequest(first.Volume));
+
+        Assert.Equal(parent.Disk, (await pool.AskAsync(new GetVolumeRequest(parent.Volume))).Disk);
     }
 
     async Task StepAsync()
