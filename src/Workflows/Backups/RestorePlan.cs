@@ -59,9 +59,9 @@ abstract record RestorePlan
     /// <returns>Why the restored disk cannot have the original's id, or null.</returns>
     public static string? ObstacleToId(BackupManifest backup, List<VolumeReply> volumes, string? silent)
     {
-        // Guests address a snapshot by its volume's UUID. Only a branch has the UUID of its own first volume as its id.
+        // Guests address a snapshot by its volume's UUID. That of a branch's first volume is also the branch's id.
         var id = backup.Disk ?? backup.Image;
-        bool HasAddress(VolumeReply one) => one.Volume == id && one.Image != id && (one.Image != backup.Image || one.Disk == one.Image);
+        bool HasAddress(VolumeReply one) => one.Volume == id && one.Image != id;
         if (volumes.Find(one => HasAddress(one) || backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
         {
             return $"'{there.Alias ?? there.Volume}' has the original's image UUID";

@@ -55,6 +55,16 @@ public sealed class RestorePlanTests
     public void A_backup_does_not_take_the_address_of_another_volume() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Disk = db.Volume }, null, false, null, [Target(db)], null));
 
+    [Theory]
+    [InlineData(VolumePart.Snapshot)]
+    [InlineData(VolumePart.Retired)]
+    public void A_deleted_branch_does_not_get_its_id_back_while_its_first_volume_exists(string part)
+    {
+        var (backup, left) = (Manifest(db) with { Disk = db.Volume }, db with { Alias = "db@monday", Part = part, Disk = null });
+
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(backup, null, false, null, [Target(left)], null));
+    }
+
     [Fact]
     public void The_backup_of_a_snapshot_does_not_recreate_its_disk_in_place() =>
         Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db) with { Snapshot = true }, null, true, null, [Target()], null));
