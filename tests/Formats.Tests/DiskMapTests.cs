@@ -82,6 +82,17 @@ public sealed class DiskMapTests
         Assert.Equal([volumes[2], null, volumes[2]], volumes.Select(disks.TopOf));
     }
 
+    [Fact]
+    public void The_id_of_a_deleted_disk_does_not_lead_to_a_volume_with_the_uuid_of_its_image()
+    {
+        var snapshot = Layer(1000, 0, "db@monday");
+        var left = DiskMap.Of([snapshot, Layer(2, 1000, "trial", Id(2))]);
+
+        Assert.Null(left.FindAddress(Image));
+        Assert.Equal(snapshot, left.FindAddress(left.AddressOf(snapshot)));
+        Assert.Null(DiskMap.Of([Layer(1000, 0, "trial", Id(2))]).FindAddress(Image));
+    }
+
     static Guid Id(int number) => number == 0 ? Guid.Empty : new(number, 0, 0, new byte[8]);
 
     /// <param name="alias">An alias with '@' makes the layer a snapshot.</param>

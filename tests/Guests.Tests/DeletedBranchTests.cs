@@ -53,9 +53,18 @@ public sealed class DeletedBranchTests : IDisposable
     public void R52_an_NBD_element_leads_only_to_its_recorded_disk(int top, int? id, bool isFound)
     {
         VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(top, 1, "db", id)];
-        var recorded = $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{Uuid(3)}'/>";
 
-        Assert.Equal(isFound ? all[1] : null, DomainDisks.TopOf(OverNbd(recorded), all));
+        Assert.Equal(isFound ? all[1] : null, DomainDisks.TopOf(OverNbd(Entry(Uuid(3))), all));
+    }
+
+    [Fact]
+    public void An_NBD_element_keeps_its_overlay_when_an_earlier_release_adds_a_second_one()
+    {
+        VolumeInfo[] all = [Volume(1, 0, "db"), Volume(2, 1, "second"), Volume(3, 1, "first")];
+
+        Assert.Equal(all[2], DomainDisks.TopOf(OverNbd(Entry(Image)), all));
+        // The parent of an overlay that was pulled and then moved away has a label.
+        Assert.Null(DomainDisks.TopOf(OverNbd(Entry(Image)), [Volume(3, 0, "db", 3)]));
     }
 
     [Theory]
@@ -80,6 +89,8 @@ public sealed class DeletedBranchTests : IDisposable
 
         Assert.Null(SavedDisk.Find(OverNbd(""), [.. save.TopsIn(save.DisksIn(all), all)], null, left, DiskMap.Of(left)).Top);
     }
+
+    static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";
 
     static Guid Uuid(int number) => new(number, 0, 0, new byte[8]);
 

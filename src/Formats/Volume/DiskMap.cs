@@ -69,6 +69,10 @@ public sealed class DiskMap
         return top is not null && (IdOf(top) == id || top.Slot.DiskId() is null) ? top : null;
     }
 
+    /// <summary>Also accepts the recorded top while it has no label, if an earlier release has left its image without an owner.</summary>
+    public VolumeInfo? FindRecorded(Guid id, Guid top) =>
+        FindRecorded(id) ?? (FindDisk(top) is { } same && same.Uuid == top && same.Slot.DiskId() is null ? same : null);
+
     /// <summary>The UUID in a volume's permanent path: the disk's id for a top, and otherwise the volume's own UUID.</summary>
     /// <remarks>A branch's id is the UUID of its first volume. Once that is a snapshot, its path has a UUID derived from it.</remarks>
     public Guid AddressOf(VolumeInfo volume)
@@ -78,14 +82,16 @@ public sealed class DiskMap
         {
             return image.IdOf(volume);
         }
-        return image.Tops.Any(top => image.IdOf(top) == volume.Uuid) ? Inverse(volume.Uuid) : volume.Uuid;
+        var isId = volume.Uuid == volume.Slot?.Image || image.Tops.Any(top => image.IdOf(top) == volume.Uuid);
+        return isId ? Inverse(volume.Uuid) : volume.Uuid;
     }
 
     /// <summary>The inverse of <see cref="AddressOf"/>. It also accepts the UUID of a top, which earlier releases put into paths.</summary>
+    /// <remarks>An image's UUID is only ever a disk's id, even if a volume of that image has the same one.</remarks>
     public VolumeInfo? FindAddress(Guid address)
     {
         var derived = Inverse(address);
-        return FindDisk(address) ?? volumes.FirstOrDefault(volume => volume.Uuid == address)
+        return FindDisk(address) ?? volumes.FirstOrDefault(volume => volume.Uuid == address && volume.Slot?.Image != address)
             ?? volumes.FirstOrDefault(volume => volume.Uuid == derived);
     }
 

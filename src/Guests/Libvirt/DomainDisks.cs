@@ -72,7 +72,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         // An NBD reader stays on the parent of a manual overlay, which gets an id of its own if the overlay is pulled.
         var read = SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
         var stays = read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read));
-        return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id);
+        return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id, disk.Ids.FirstOrDefault());
     }
 
     /// <summary>Whether an element that names this top's volume, in any storage domain, was written for another disk.</summary>

@@ -241,15 +241,19 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             return false;
         }
+        // The id of one disk can be the UUID of another disk's volume.
+        var link = DiskLinks.Parse(Path.GetFileName(path));
+        if (link is (var address, IsDisk: true)
+            && (disks.FindAddress(address)?.Uuid != top.Uuid || DomainDisks.StandsForOtherDisk(disk, top, disks)))
+        {
+            return false;
+        }
         // R52: no guest follows content that a restore has replaced, even if its definition still names that volume.
         if (!disk.ReadOnly || SourceLabel.FollowsDisk(disk))
         {
             return disks.PartOf(top) == DiskPart.Top || disk.ReadOnly && disks.PartOf(top) == DiskPart.Template;
         }
-        // A branch's id is also the UUID of its first snapshot.
-        var link = DiskLinks.Parse(Path.GetFileName(path));
-        var named = link is (var address, IsDisk: true) ? disks.FindAddress(address) : top;
-        return named?.Uuid == top.Uuid && !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
+        return !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
     }
 
     public static Task<string> StoreAsync(DomainXml stored, XElement disk) =>

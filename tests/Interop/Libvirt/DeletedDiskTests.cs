@@ -68,6 +68,21 @@ public sealed class DeletedDiskTests
     }
 
     [Fact]
+    public async Task R52_a_disk_does_not_replace_the_drive_whose_id_is_the_uuid_of_its_volume()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm; spm guest attach vm trial
+            spm disk snapshot trial first; spm volume create --parent trial@first --alias other
+            spm disk delete trial --yes; spm volume merge other
+            """);
+
+        Assert.Contains("is vdb of", await pool.A.DoAsync("spm guest attach vm other"));
+        await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+    }
+
+    [Fact]
     public async Task G7_a_save_file_names_its_branch_after_a_live_snapshot_without_the_record_of_its_host()
     {
         await using var pool = await LibvirtPool.StartAsync("block");
