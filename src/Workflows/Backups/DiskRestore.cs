@@ -80,7 +80,8 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             return image;
         }
-        return backup.Volume == image ? null : backup.Volume;
+        // R52: the UUID of a branch's volume can be the id of another disk.
+        return backup.Volume == image || backup.Image != image ? null : backup.Volume;
     }
 
     /// <summary>

@@ -27,7 +27,8 @@ static class RollbackPlan
         }
         if (homes is not [var home])
         {
-            throw Refusal.NotFound($"the disk '{backup.Alias ?? backup.Image}' was not found, and {obstacle}. Nothing was changed.");
+            throw Refusal.NotFound($"the disk '{backup.Alias ?? backup.Image}' was not found, and {obstacle}. Nothing was changed. "
+                + "You can restore a copy of the guest with --name.");
         }
         var disk = home.Volumes.First(volume => backup.IsOf(volume) && VolumePart.IsTop(volume));
         var what = $"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced";
