@@ -39,8 +39,11 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     /// <returns>Null if there is no such disk.</returns>
     public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable, IReadOnlyList<VolumeInfo>? all = null)
     {
+        var map = all is null ? null : DiskMap.Of(all);
+        bool MayLackOwner(Guid image) => map is not null && map.FindDisk(image) is null;
+
         var doubtful = portable.Disks.Where(disk => PortableXml.IsBranchWithoutId(disk)
-            || disk.ReadOnly && PortableXml.ImageOf(disk) is not null && !SourceLabel.HasSuffix(disk)).ToList();
+            || PortableXml.ImageOf(disk) is { } id && !SourceLabel.HasSuffix(disk) && (disk.ReadOnly || MayLackOwner(id))).ToList();
         var found = doubtful is [] ? [] : await ResolveAsync(portable, all);
         var targets = doubtful.FindAll(disk => found.TryGetValue(disk.Target, out var one) && Completes(one.Source, disk))
             .ConvertAll(disk => disk.Target);
@@ -199,7 +202,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         {
             return SourceLabel.NamesOtherSnapshot(disk, image, found) ? null : found;
         }
-        return disks.TopsIn(image).Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
+        // The image's UUID is not the id of a top that is labeled with another one, whatever its name.
+        var candidates = disks.TopsIn(image).Where(top => source.Attribute("branch") is not null || top.Slot.DiskId() is null);
+        return candidates.Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
     }
 
     static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)

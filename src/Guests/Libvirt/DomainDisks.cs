@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 
@@ -70,7 +71,9 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
             return FindByLayers(disk, all, disks);
         }
         // An NBD reader stays on the parent of a manual overlay, which gets an id of its own if the overlay is pulled.
-        var read = SourceLabel.FollowsDisk(disk.Xml) ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
+        // A registered one follows the overlay, as its record does on every other host.
+        var isRegistered = disk.Xml.Element.Ancestors("domain").Elements("metadata").Elements(PortableXml.Mark).Any();
+        var read = SourceLabel.FollowsDisk(disk.Xml) && !isRegistered ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
         var stays = read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read));
         return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id, disk.Ids.FirstOrDefault());
     }

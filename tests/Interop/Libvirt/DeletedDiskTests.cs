@@ -80,6 +80,27 @@ public sealed class DeletedDiskTests
 
         Assert.Contains("is vdb of", await pool.A.DoAsync("spm guest attach vm other"));
         await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+
+        await pool.A.DoAsync("spm backup create other --to /run/kept; spm disk delete other --yes; spm backup restore /run/kept");
+        await pool.A.RefusedAsync("virsh start vm", "virsh detach-disk vm vda --config");
+        await pool.A.DoAsync("virsh detach-disk vm vda --config; virsh start vm; virsh destroy vm");
+    }
+
+    [Fact]
+    public async Task R52_a_registered_guest_follows_its_disk_to_an_overlay_but_not_its_name_to_a_branch()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        var sources = await pool.A.DoAsync($"""
+            spm disk create os 16M; spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
+            {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm os; spm guest attach vm db --read-only; spm guest register vm
+            spm volume create --parent db --alias today; spm guest start vm; virsh domblklist vm; virsh destroy vm
+            """);
+        var overlay = (await pool.A.TypeAsync("spm volume info today --json")).Succeeded().Json.GetProperty("volume").GetString();
+        Assert.Matches($"vdb +{overlay}", sources);
+
+        await pool.A.DoAsync("spm disk delete today --yes; spm disk delete db --yes; spm disk rename trial db");
+        await pool.A.RefusedAsync("spm guest start vm", "is in no domain of this host");
     }
 
     [Fact]
