@@ -42,6 +42,8 @@ public sealed class DiskMap
 
     public static DiskMap Of(IEnumerable<VolumeInfo> volumes) => new([.. volumes]);
 
+    public VolumeInfo? FindVolume(Guid uuid) => volumes.FirstOrDefault(volume => volume.Uuid == uuid);
+
     public DiskPart PartOf(VolumeInfo volume) => Around(volume).PartOf(volume);
 
     /// <returns>The id of the disk or template that the volume belongs to; null if that does not exist.</returns>
@@ -62,16 +64,19 @@ public sealed class DiskMap
         return candidates.Where(top => IdOf(top) == id).ToList() is [var only] ? only : null;
     }
 
+    /// <summary>Whether a top's id comes neither from its own label nor from that of a lower layer.</summary>
+    public bool IsUnlabeled(VolumeInfo top) => top.Slot.DiskId() is null && (IdOf(top) == top.Uuid || IdOf(top) == ImageOf(top));
+
     /// <summary>Like <see cref="FindDisk"/>, but also follows a branch without a label, whose id an earlier release can change.</summary>
     public VolumeInfo? FindRecorded(Guid id)
     {
         var top = FindAddress(id) is { } volume && PartOf(volume) != DiskPart.Retired ? TopOf(volume) : null;
-        return top is not null && (IdOf(top) == id || top.Slot.DiskId() is null) ? top : null;
+        return top is not null && (IdOf(top) == id || IsUnlabeled(top)) ? top : null;
     }
 
     /// <summary>Also accepts the recorded top while it has no label, if an earlier release has left its image without an owner.</summary>
     public VolumeInfo? FindRecorded(Guid id, Guid top) =>
-        FindRecorded(id) ?? (FindDisk(top) is { } same && same.Uuid == top && same.Slot.DiskId() is null ? same : null);
+        FindRecorded(id) ?? (FindDisk(top) is { } same && same.Uuid == top && IsUnlabeled(same) ? same : null);
 
     /// <summary>The UUID in a volume's permanent path: the disk's id for a top, and otherwise the volume's own UUID.</summary>
     /// <remarks>A branch's id is the UUID of its first volume. Once that is a snapshot, its path has a UUID derived from it.</remarks>
@@ -92,7 +97,7 @@ public sealed class DiskMap
     {
         var derived = Inverse(address);
         return FindDisk(address) ?? volumes.FirstOrDefault(volume => volume.Uuid == address && volume.Slot?.Image != address)
-            ?? volumes.FirstOrDefault(volume => volume.Uuid == derived);
+            ?? FindVolume(derived);
     }
 
     /// <summary>The layers that protect a volume's disk: its top and its named parents, as far as they have the label.</summary>
@@ -101,8 +106,11 @@ public sealed class DiskMap
     /// <summary>The layers below a top that no other disk uses, newest first.</summary>
     public IReadOnlyList<VolumeInfo> OwnLayersOf(VolumeInfo top) => Around(top).OwnLayersOf(top);
 
+    /// <summary>The base snapshots of a labeled top and of its replaced content, unless another disk would inherit their label.</summary>
+    public IReadOnlyList<VolumeInfo> BasesOfBranch(VolumeInfo top) => Around(top).BasesOfBranch(top);
+
     /// <returns>The top that has the id which this lower layer would claim if it became a top itself.</returns>
-    public VolumeInfo? HolderOfIdOf(VolumeInfo layer) => Around(layer).HolderOfIdOf(layer);
+    public VolumeInfo? HolderOfIdOf(VolumeInfo layer) => FindDisk(Around(layer).ClaimOf(layer));
 
     /// <summary>The tops of a volume's image whose ids follow from the other layers, and so must be stored before those change.</summary>
     public IReadOnlyList<VolumeInfo> UnlabeledBeside(VolumeInfo volume) => Around(volume).Unlabeled;

@@ -106,7 +106,19 @@ internal sealed class ImageDisks
         return [.. OvirtNames.LayersOf(top, members.GetValueOrDefault).Skip(1).TakeWhile(layer => byParent[layer.Uuid].Count() == 1)];
     }
 
-    public VolumeInfo? HolderOfIdOf(VolumeInfo layer) => Tops.FirstOrDefault(top => IdOf(top) == ClaimOf(layer));
+    public IReadOnlyList<VolumeInfo> BasesOfBranch(VolumeInfo top)
+    {
+        if (PartOf(top) != DiskPart.Top || ClaimOf(top) == image)
+        {
+            return [];
+        }
+        var original = layers.Values.Where(layer => layer.Slot?.IsSnapshot() != true && ClaimOf(layer) == image).SelectMany(ChainOf);
+        return [.. layers.Values.Where(layer => ChainOf(layer).Count == 1 && DiskNameIn(layer) == NameOf(top)).Except(original)];
+    }
+
+    /// <summary>The uppermost label in a layer's chain, or else the image UUID. A layer without a valid slot claims neither.</summary>
+    public Guid ClaimOf(VolumeInfo layer) =>
+        layer.Slot is null ? layer.Uuid : ChainOf(layer).Select(one => one.Slot.DiskId()).FirstOrDefault(id => id is not null) ?? image;
 
     public Guid? LabelForOverlay(VolumeInfo parent, Guid overlay, string? alias)
     {
@@ -154,10 +166,6 @@ internal sealed class ImageDisks
 
     /// <summary>A layer and those below it in the image, except a template. It ends at a cycle or a missing parent.</summary>
     private List<VolumeInfo> ChainOf(VolumeInfo top) => OvirtNames.LayersOf(top, layers.GetValueOrDefault);
-
-    /// <summary>The uppermost label in a layer's chain, or else the image UUID. A layer without a valid slot claims neither.</summary>
-    private Guid ClaimOf(VolumeInfo layer) =>
-        layer.Slot is null ? layer.Uuid : ChainOf(layer).Select(one => one.Slot.DiskId()).FirstOrDefault(id => id is not null) ?? image;
 
     /// <summary>Chooses among the tops that claim one id, as the branches that earlier releases created do.</summary>
     /// <returns>Null if nothing shows which one is the original.</returns>

@@ -69,26 +69,67 @@ static class DiskIds
     /// <param name="isDeleted">A parent may inherit the id of a deleted disk.</param>
     public static async Task SeparateAsync(VolumeInfo? parent, VolumeInfo leaving, ImageWork work, bool isDeleted = false)
     {
+        foreach (var (volume, id) in SeparatingLabels(parent, leaving, work, isDeleted))
+        {
+            await LabelAsync(volume, id, work);
+        }
+    }
+
+    /// <summary>A pull separates only after its commit decision, when it can no longer be refused.</summary>
+    public static void RequireRoomToSeparate(VolumeInfo parent, VolumeInfo pulled, LiveMark mark, ImageWork work)
+    {
+        foreach (var (volume, id) in SeparatingLabels(parent, pulled, work, isDeleted: false))
+        {
+            ImageWork.RefuseOverfull(volume, What, slot => (volume.Uuid == pulled.Uuid ? mark.On(slot) : slot).WithDiskId(id).Longest());
+        }
+    }
+
+    /// <summary>Like <see cref="SeparateAsync"/>, for a caller that has locked only the pulled volume.</summary>
+    public static async Task SeparatePulledAsync(VolumeInfo pulled, ImageWork work)
+    {
+        var parent = work.Find(pulled.Parent);
+        var changed = SeparatingLabels(parent, pulled, work, isDeleted: false).Select(label => label.Volume.Uuid);
+        using var locked = work.Locks.Take(changed.Except([pulled.Uuid]));
+        await SeparateAsync(parent, pulled, work);
+    }
+
+    /// <summary>Labels the base snapshots that outlast a branch, so that a volume on them is not taken for the original disk.</summary>
+    /// <param name="top">The volume that is about to be deleted. The caller has locked it and its parent.</param>
+    /// <param name="condemned">The layers that are deleted with it.</param>
+    public static async Task LabelLeftoversAsync(VolumeInfo top, List<VolumeInfo> condemned, ImageWork work)
+    {
+        var disks = DiskMap.Of(work.Volumes);
+        foreach (var layer in disks.BasesOfBranch(top).ExceptBy(condemned.Select(one => one.Uuid), layer => layer.Uuid))
+        {
+            using var locked = work.Locks.Take(layer.Uuid == top.Parent ? [] : [layer.Uuid]);
+            await LabelAsync(layer, disks.IdOf(top), work);
+        }
+    }
+
+    /// <returns>The labels in the order in which they must be written.</returns>
+    static List<(VolumeInfo Volume, Guid? Id)> SeparatingLabels(VolumeInfo? parent, VolumeInfo leaving, ImageWork work, bool isDeleted)
+    {
         if (parent?.Slot is not { Role: not VolumeRole.Shared } slot || slot.IsSnapshot())
         {
-            return;
+            return [];
         }
         var disks = DiskMap.Of(work.Volumes);
         if (disks.HolderOfIdOf(parent) is not { } holder || isDeleted && holder.Uuid == leaving.Uuid)
         {
-            return;
+            return [];
         }
-        if (disks.IdOf(parent) == disks.IdOf(holder))
+        var own = (parent, SeparatedId.For(parent, holder));
+        if (disks.IdOf(parent) != disks.IdOf(holder))
         {
-            if (SnapshotList.ChainOf(holder, work.Volumes).All(layer => layer.Uuid != leaving.Uuid))
-            {
-                // The holder is based on this parent, which therefore stays one.
-                return;
-            }
-            // An unlabeled top would inherit the parent's new label.
-            await LabelAsync(holder, disks.IdOf(holder), work);
+            return [own];
         }
-        await LabelAsync(parent, SeparatedId.For(parent, holder, disks), work);
+        if (SnapshotList.ChainOf(holder, work.Volumes).All(layer => layer.Uuid != leaving.Uuid))
+        {
+            // The holder is based on this parent, which therefore stays one.
+            return [];
+        }
+        // An unlabeled top would inherit the parent's new label.
+        return [(holder, disks.IdOf(holder)), own];
     }
 
     static async Task LabelAsync(VolumeInfo volume, Guid? id, ImageWork work)

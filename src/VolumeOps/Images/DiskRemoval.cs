@@ -25,7 +25,12 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             await RefuseBusyAsync(top);
             snapshots = request.WithSnapshots ? SnapshotsOf(top, request.KeepParents) : [];
             await RefuseActiveAsync(top, snapshots);
-            await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), top, work, isDeleted: true);
+            // The removal refuses a volume that has children.
+            if (work.ChildrenOf(top) is [])
+            {
+                await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), top, work, isDeleted: true);
+                await DiskIds.LabelLeftoversAsync(top, snapshots, work);
+            }
             total = await remove(top, request, id, Step(0));
         }
         foreach (var (index, snapshot) in snapshots.Index())

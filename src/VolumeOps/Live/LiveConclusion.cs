@@ -220,7 +220,12 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
 
     async Task PullAsync(VolumeInfo upper, LiveEnding how)
     {
-        var parent = $"{upper.Parent}" == upper.Mark!.Text ? work.Find(upper.Mark.Text).Parent : upper.Parent;
+        var parent = upper.Parent;
+        if ($"{parent}" == upper.Mark!.Text)
+        {
+            await DiskIds.SeparatePulledAsync(upper, work);
+            parent = work.Find(upper.Mark.Text).Parent;
+        }
         await NameInHeaderAsync(upper, parent, how);
         await work.SetParentAsync(upper, parent);
     }

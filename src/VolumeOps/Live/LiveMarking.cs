@@ -129,12 +129,13 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             CheckJoin(upper, lower, asked.Pulls);
             ImageWork.RefuseOverfull(lower, "cannot be a merge target", slot => Prepared(slot).WithPartOf(upper.Uuid));
+            mark = asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
+                : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" };
             if (asked is { Pulls: true, DeletesSnapshot: false })
             {
-                await DiskIds.SeparateAsync(lower, upper, work);
+                DiskIds.RequireRoomToSeparate(lower, upper, mark, work);
             }
-            await MarkAsync(upper, (asked.Pulls ? mark with { Kind = LiveKind.Pull, Text = lower.Name }
-                : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" }).On);
+            await MarkAsync(upper, mark.On);
         }
         if (Prepared(lower.Slot!) != lower.Slot)
         {

@@ -78,6 +78,44 @@ public sealed class DiskIdentityProperties
         Assert.Equal(parent.Disk, (await pool.AskAsync(new GetVolumeRequest(parent.Volume))).Disk);
     }
 
+    [Fact]
+    public async Task A_refused_deletion_does_not_separate_a_parent()
+    {
+        (pool, _, _) = await TestPool.LeadAsync();
+        random = new Random(1);
+        var parent = await pool.AskAsync(Overlay(null));
+        var middle = await pool.AskAsync(Overlay(parent));
+        var top = await pool.AskAsync(Overlay(middle));
+
+        await Assert.ThrowsAsync<Refusal>(() => pool.AskAsync(new DeleteVolumeRequest(middle.Volume)));
+        await pool.AskAsync(new DeleteVolumeRequest(top.Volume));
+
+        Assert.Equal(parent.Disk, (await pool.AskAsync(new GetVolumeRequest(middle.Volume))).Disk);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_the_original_disk_is_recreated_with_the_image_UUID(bool isBranch)
+    {
+        (pool, _, _) = await TestPool.LeadAsync();
+        random = new Random(1);
+        var disk = await pool.AskAsync(Overlay(null));
+        if (isBranch)
+        {
+            var original = await pool.AskAsync(new VolumeChange.CreateSnapshot("shared") { Volume = disk.Volume });
+            var branch = await pool.AskAsync(Overlay(disk));
+            await pool.AskAsync(new DeleteVolumeRequest(original.Volume));
+            disk = await pool.AskAsync(new VolumeChange.Pull("shared") { Volume = branch.Volume });
+        }
+        var top = await pool.AskAsync(new VolumeChange.CreateSnapshot("own") { Volume = disk.Volume });
+        await pool.AskAsync(new DeleteVolumeRequest(top.Volume));
+
+        var again = await pool.AskAsync(Overlay(disk) with { Alias = disk.Alias });
+
+        Assert.Equal(isBranch ? again.Volume : disk.Image, again.Disk);
+    }
+
     async Task StepAsync()
     {
         if (Pick(VolumePart.Top) is not { } top)
