@@ -58,7 +58,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             Image = image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,
         };
-        if (FormerUuid(target, image) is { } uuid && !plan.TakenUuids.Contains(uuid))
+        if (plan.FormerUuid(backup, target.IsLocal) is { } uuid)
         {
             request = request with { Volume = uuid };
         }
@@ -71,17 +71,6 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
             await RelinkAsync(target, restored);
         }
         return restored;
-    }
-
-    /// <summary>On local storage, the volume UUID is the image UUID. Elsewhere it is kept too, because NBD guests refer to it.</summary>
-    string? FormerUuid(RestoreTarget target, string image)
-    {
-        if (target.IsLocal)
-        {
-            return image;
-        }
-        // R52: the UUID of a branch's volume can be the id of another disk.
-        return backup.Volume == image || backup.Image != image ? null : backup.Volume;
     }
 
     /// <summary>

@@ -59,12 +59,17 @@ abstract record RestorePlan
     /// <returns>Why the restored disk cannot have the original's id, or null.</returns>
     public static string? ObstacleToId(BackupManifest backup, List<VolumeReply> volumes, string? silent)
     {
-        // Guests address a snapshot by its volume's UUID. That of a branch's first volume is also the branch's id.
-        var id = backup.Disk ?? backup.Image;
-        bool HasAddress(VolumeReply one) => one.Volume == id && one.Image != id;
-        if (volumes.Find(one => HasAddress(one) || backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
+        if (volumes.Find(one => backup.IsOf(one) && (VolumePart.IsTop(one) || one.Role == "template")) is { } there)
         {
             return $"'{there.Alias ?? there.Volume}' has the original's image UUID";
+        }
+        // Guests address a snapshot by its volume's UUID. That of a branch's first volume is also the branch's id.
+        var id = backup.Disk ?? backup.Image;
+        if (volumes.Find(one => one.Volume == id && one.Image != id) is { } left)
+        {
+            var isLeftOver = left.Part == VolumePart.Retired && volumes.TrueForAll(one => one.Parent != id);
+            return $"the original's id is the UUID of '{left.Alias ?? id}'"
+                + (isLeftOver ? $" (if you no longer need that, 'spm disk delete {Shell.Word(id)}' frees the id for a restore)" : "");
         }
         return silent is null ? null : $"the original may still exist in domain '{silent}', which is attached but does not respond";
     }
@@ -119,6 +124,20 @@ abstract record RestorePlan
         {
             var former = volumes.Exists(one => one.Alias == backup.Alias) ? null : backup.Alias;
             return new(alias ?? former, volumes.Select(one => one.Volume).ToHashSet());
+        }
+
+        /// <summary>On local storage, the volume UUID is the disk's id. Elsewhere it is kept too, because NBD guests refer to it.</summary>
+        /// <returns>Null if the volume needs a new UUID.</returns>
+        public string? FormerUuid(BackupManifest backup, bool isLocal)
+        {
+            var id = backup.Disk ?? backup.Image;
+            // R52: the UUID of a branch's volume can be the id of another disk.
+            if (!isLocal && (backup.Volume == id || backup.Image != id))
+            {
+                return null;
+            }
+            var uuid = isLocal ? id : backup.Volume;
+            return uuid is null || TakenUuids.Contains(uuid) ? null : uuid;
         }
     }
 
