@@ -3,19 +3,13 @@ using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Tests.Model;
+using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>A guest's branch had the volume 3, on the snapshot 1 of the disk 'db'.</summary>
-public sealed class DeletedBranchTests : IDisposable
+public sealed class DeletedBranchTests
 {
-    static readonly Guid Image = Uuid(9);
-
-    readonly GuestSite site = new();
-    readonly DomainDisks poolDisks = new(new DiskLinks("/absent/disks", "/absent/store"), Guid.AllBitsSet, "/absent");
-
-    public void Dispose() => site.Dispose();
-
     [Theory]
     [InlineData("")]
     [InlineData("<readonly/>")]
@@ -90,28 +84,35 @@ public sealed class DeletedBranchTests : IDisposable
         Assert.Null(SavedDisk.Find(OverNbd(""), [.. save.TopsIn(save.DisksIn(all), all)], null, left, DiskMap.Of(left)).Top);
     }
 
-    static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";
-
-    static Guid Uuid(int number) => new(number, 0, 0, new byte[8]);
-
-    /// <summary>A volume that was created at the time 10.</summary>
-    VolumeInfo Volume(int number, int below, string alias, int? id = null)
+    [Fact]
+    public void An_NBD_reader_stays_with_the_parent_of_a_pulled_overlay()
     {
-        var (host, uuid, parent) = (site.World.Source, Uuid(number), Uuid(below));
-        var slot = site.World.Await(host.CallAsync(_ => host.Attachments!.Host.Volumes.ReadAsync()))[0].Slot!;
-        slot = slot with { Image = Image, Parent = parent, Description = DiskAlias.Describe(alias), CreatedUnixSeconds = 10 };
-        slot = id is null ? slot : slot.WithDiskId(Uuid(id.Value));
-        slot = alias.Contains('@', StringComparison.Ordinal) ? slot.AsSnapshot(10) : slot;
-        return new VolumeInfo($"{uuid}", uuid, 0, VolumeTags.Finished(Image, parent, number), slot, []);
+        var (parent, overlay) = (Volume(3, 0, "db"), Volume(2, 0, "today", 9));
+        VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, overlay)) };
+        var reader = Parse($"""
+            <disk type='network'><source name='{SourceLabel.DiskExportNameOf(parent)}'><host socket='/absent/{Uuid(3)}.sock'/></source>
+            <readonly/><target dev='vda'/></disk>
+            """, Entry(Image));
+        VolumeInfo[] pulled = [Separated(parent), overlay], later = [Separated(Volume(4, 3, "db")), Volume(3, 0, "db@later"), overlay];
+
+        Assert.All([pulled, later], all =>
+        {
+            Assert.Equal(all[0], DomainDisks.TopOf(reader, all));
+            Assert.Equal(all[0], SavedDisk.Find(reader, [KeyValuePair.Create(Uuid(3), Image)], null, all, DiskMap.Of(all)).Top);
+        });
+        Assert.True(DomainEditor.FollowsMove(reader.Xml, pulled[0], DiskMap.Of([pulled[0]])));
     }
 
-    PoolDisk OverNbd(string metadata) => Parse($"""
+    static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";
+
+    static PoolDisk OverNbd(string metadata) => Parse($"""
         <disk type='network'><source><host socket='/absent/{Uuid(3)}.sock'/></source>
         <backingStore type='network'><source><host socket='/absent/{Uuid(1)}.sock'/></source></backingStore><target dev='vda'/></disk>
         """, metadata);
 
-    PoolDisk Element(string link, string mode) => Parse($"<disk type='block'><source dev='/absent/disks/{link}'/>{mode}</disk>", "");
+    static PoolDisk Element(string link, string mode) =>
+        Parse($"<disk type='block'><source dev='/absent/disks/{link}'/>{mode}</disk>", "");
 
-    PoolDisk Parse(string disk, string metadata) => Assert.Single(poolDisks.Of(DomainXml.Parse(
+    static PoolDisk Parse(string disk, string metadata) => Assert.Single(PoolDisks.Of(DomainXml.Parse(
         $"<domain><name>vm</name><uuid>{GuestSite.Uuid}</uuid><metadata>{metadata}</metadata><devices>{disk}</devices></domain>")));
 }

@@ -4,20 +4,14 @@ using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Tests.Model;
+using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>A definition has a read-only disk, and a snapshot or a merge then changes what its volume holds.</summary>
-public sealed class ReadOnlySourceTests : IDisposable
+public sealed class ReadOnlySourceTests
 {
     const string LongName = "a-disk-whose-name-is-so-long-that-a-path-has-no-room-for-any-more";
-
-    static readonly Guid Image = new(9, 0, 0, new byte[8]);
-
-    readonly GuestSite site = new();
-    readonly DomainDisks poolDisks = new(new DiskLinks("/absent/disks", "/absent/store"), Guid.AllBitsSet, "/absent");
-
-    public void Dispose() => site.Dispose();
 
     [Theory]
     [InlineData("db@monday")]
@@ -74,6 +68,7 @@ public sealed class ReadOnlySourceTests : IDisposable
     [Fact]
     public void A_node_names_the_top_that_an_element_reaches_through_the_UUID_of_a_snapshot()
     {
+        using var site = new GuestSite();
         var (lower, top) = ($"{Guid.NewGuid()}", $"{Guid.NewGuid()}");
         site.World.Await(site.World.Spm.CallAsync(async node =>
         {
@@ -88,24 +83,17 @@ public sealed class ReadOnlySourceTests : IDisposable
     static DomainDisk Portable(string alias) => new(XElement.Parse($"<disk><source alias='{alias}'/><readonly/></disk>"));
 
     /// <summary>The volumes of one image, from the base up.</summary>
-    VolumeInfo[] Chain(params string[] aliases)
+    static VolumeInfo[] Chain(params string[] aliases) => [.. aliases.Select((alias, at) =>
     {
-        var host = site.World.Source;
-        var pattern = site.World.Await(host.CallAsync(_ => host.Attachments!.Host.Volumes.ReadAsync()))[0].Slot!;
-        return [.. aliases.Select((alias, at) =>
-        {
-            var (parent, uuid) = (new Guid(at, 0, 0, new byte[8]), new Guid(at + 1, 0, 0, new byte[8]));
-            var slot = pattern with { Image = Image, Parent = parent, Description = DiskAlias.Describe(alias) };
-            slot = at < aliases.Length - 1 ? slot.AsSnapshot(1) : slot;
-            return new VolumeInfo($"{uuid}", uuid, 0, VolumeTags.Finished(Image, parent, at + 1), slot, []);
-        })];
-    }
+        var volume = Volume(at + 1, at, alias);
+        return at < aliases.Length - 1 ? volume with { Slot = volume.Slot!.AsSnapshot(1) } : volume;
+    })];
 
     /// <summary>The base volume as a permanent path, and as an NBD export.</summary>
-    IReadOnlyList<PoolDisk> ElementsOf(VolumeInfo[] chain)
+    static IReadOnlyList<PoolDisk> ElementsOf(VolumeInfo[] chain)
     {
         var (volume, map) = (chain[0], DiskMap.Of(chain));
-        var found = poolDisks.Of(DomainXml.Parse($"""
+        var found = PoolDisks.Of(DomainXml.Parse($"""
             <domain><name>vm</name><uuid>{GuestSite.Uuid}</uuid><devices>
             <disk type='block'><source dev='/absent/disks/{DiskLinks.NameOf(map.AddressOf(volume), volume)}'/><readonly/></disk>
             <disk type='network'>

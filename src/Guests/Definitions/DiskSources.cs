@@ -93,7 +93,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var byPath = poolDisks.Of(domain).ToDictionary(disk => disk.Xml);
         foreach (var disk in domain.Disks.Where(disk => MayBeInPool(disk) || byPath.ContainsKey(disk)))
         {
-            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, map) : null;
+            var top = PortableXml.ImageOf(disk) is { } image ? PortableDisk.Find(disk, image, map) : null;
             top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.TopOf(own, all, map) : null;
             yield return new UsedDiskReply(disk.Target, disk.ReadOnly, top?.Name);
         }
@@ -123,15 +123,15 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var (byPath, found) = (poolDisks.Of(domain), new List<DiskSourceReply>());
         foreach (var disk in domain.Disks)
         {
-            var top = PortableXml.ImageOf(disk) is { } image ? Find(disk, image, DiskMap.Of(all))
+            var top = PortableXml.ImageOf(disk) is { } image ? PortableDisk.Find(disk, image, DiskMap.Of(all))
                 : byPath.FirstOrDefault(one => one.Xml == disk && one.Above == 0) is { } own ? DomainDisks.TopOf(own, all) : null;
             // The copy of an unfinished move is not the disk yet.
             if (top is { Slot: not null, Tags: { IsUsable: true, MovedFrom: null } } && top.Mark?.Kind != LiveKind.Arrival)
             {
                 var writer = withWriters && !disk.ReadOnly && await disks.Peers.WriterAsync(top.Uuid) is { } id
                     ? (await disks.Peers.NameAsync(id)).Called : null;
-                found.Add(
-                    new(disk.Target, $"{Portable(disk, top, all)}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
+                var portable = PortableDisk.Element(disk, top, all);
+                found.Add(new(disk.Target, $"{portable}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
             }
         }
         return found;
@@ -180,48 +180,6 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             || $"{id}" == source.Volume && id != PortableXml.IdOf(current);
     }
 
-    /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>
-    static string? AliasInXml(VolumeInfo top) => top.Alias is { } alias ? PlainText.Xml(alias) : null;
-
     static bool MayBeInPool(DomainDisk disk) =>
         PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
-
-    /// <remarks>Earlier releases recorded no id for a disk that shares its image, so only its alias identifies it.</remarks>
-    static VolumeInfo? Find(DomainDisk disk, Guid image, DiskMap disks)
-    {
-        var source = disk.Element.Element("source")!;
-        if (SourceLabel.BranchOf(disk) is { } branch)
-        {
-            return disks.FindRecorded(branch);
-        }
-        if (Guid.TryParse((string?)source.Attribute("disk"), out var id))
-        {
-            return disks.FindAddress(id) is { } volume ? disks.TopOf(volume) : null;
-        }
-        if (source.Attribute("branch") is null && disks.FindAddress(image) is { } found)
-        {
-            return SourceLabel.NamesOtherSnapshot(disk, image, found) ? null : found;
-        }
-        // The image's UUID is not the id of a top that is labeled with another one, whatever its name.
-        var candidates = disks.TopsIn(image).Where(top => source.Attribute("branch") is not null || top.Slot.DiskId() is null);
-        return candidates.Where(top => AliasInXml(top) == PortableXml.AliasOf(disk)).ToList() is [var only] ? only : null;
-    }
-
-    static XElement Portable(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
-    {
-        var (element, id) = (new XElement(disk.Element), DiskMap.Of(all).AddressOf(top));
-        var source = new XElement("source", element.Elements("source").Elements("seclabel"), DomainEditor.ContentOptionsOf(disk));
-        source.SetAttributeValue("image", disk.ReadOnly ? id : top.Slot!.Image);
-        // Earlier releases would take an attribute of its own for an edit, but they ignore a reader's alias.
-        var suffix = disk.ReadOnly ? SourceLabel.SuffixOf(id, top) : "";
-        source.SetAttributeValue("alias", AliasInXml(top) + suffix is { Length: > 0 } alias ? alias : null);
-        if (!disk.ReadOnly && id != top.Slot!.Image)
-        {
-            source.SetAttributeValue("branch", "yes");
-            source.SetAttributeValue("disk", id);
-        }
-        element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "mirror").Remove();
-        element.Add(source);
-        return element;
-    }
 }

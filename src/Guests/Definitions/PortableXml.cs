@@ -59,14 +59,17 @@ static class PortableXml
     }
 
     /// <param name="revision">Null removes the mark.</param>
-    public static void SetRevision(DomainXml domain, string? revision)
+    public static void SetRevision(DomainXml domain, string? revision) => SetMetadata(domain, Mark, revision);
+
+    /// <param name="content">The entry's text or attributes. Null removes it.</param>
+    public static void SetMetadata(DomainXml domain, XName entry, object? content)
     {
         if (domain.Root.Element("metadata") is not { } metadata)
         {
             domain.Root.Element("uuid")!.AddAfterSelf(metadata = new XElement("metadata"));
         }
-        metadata.Elements(Mark).Remove();
-        metadata.Add(revision is null ? null : new XElement(Mark, new XAttribute(XNamespace.Xmlns + "spm", Mark.NamespaceName), revision));
+        metadata.Elements(entry).Remove();
+        metadata.Add(content is null ? null : new XElement(entry, new XAttribute(XNamespace.Xmlns + "spm", entry.NamespaceName), content));
         domain.Root.Elements("metadata").Where(element => !element.HasElements).Remove();
     }
 

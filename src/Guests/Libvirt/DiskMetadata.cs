@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -37,17 +38,11 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     public static void Replace(DomainXml domain, DomainDisk drive, XElement element, Guid id)
     {
         drive.Element.ReplaceWith(element);
-        var (disk, name) = (new DomainDisk(element), NameOf(drive));
-        if (disk.Layers is not [{ Type: "network" }, ..] || !StandsForDisk(disk))
+        var disk = new DomainDisk(element);
+        if (disk.Layers is [{ Type: "network" }, ..] && StandsForDisk(disk))
         {
-            return;
+            PortableXml.SetMetadata(domain, NameOf(drive), AttributesOf(disk, id));
         }
-        if (domain.Root.Element("metadata") is not { } metadata)
-        {
-            domain.Root.Element("uuid")!.AddAfterSelf(metadata = new XElement("metadata"));
-        }
-        metadata.Elements(name).Remove();
-        metadata.Add(new XElement(name, new XAttribute(XNamespace.Xmlns + "spm", name.NamespaceName), AttributesOf(disk, id)));
     }
 
     /// <summary>Records the sources that users, libvirt or an earlier version have written since the last call.</summary>

@@ -66,21 +66,28 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public static VolumeInfo? TopOf(PoolDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap? disks = null)
     {
         disks ??= DiskMap.Of(all);
-        if (RecordedIdOf(disk.Xml) is not { } id)
-        {
-            return FindByLayers(disk, all, disks);
-        }
+        return RecordedIdOf(disk.Xml) is { } id ? FindRecorded(disk.Xml, id, disk.Ids.FirstOrDefault(), disks)
+            : FindByLayers(disk, all, disks);
+    }
+
+    /// <summary>The volume that an element stands for now, given the id of the disk that it was written for.</summary>
+    /// <param name="named">The volume that its uppermost layer names.</param>
+    public static VolumeInfo? FindRecorded(DomainDisk disk, Guid id, Guid named, DiskMap disks)
+    {
         // An NBD reader stays on the parent of a manual overlay, which gets an id of its own if the overlay is pulled.
         // A registered one follows the overlay, as its record does on every other host.
-        var isRegistered = disk.Xml.Element.Ancestors("domain").Elements("metadata").Elements(PortableXml.Mark).Any();
-        var read = SourceLabel.FollowsDisk(disk.Xml) && !isRegistered ? all.FirstOrDefault(one => one.Uuid == disk.Ids.First()) : null;
-        var stays = read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read));
-        return stays && disks.PartOf(read!) != DiskPart.Snapshot ? read : disks.FindRecorded(id, disk.Ids.FirstOrDefault());
+        var isRegistered = disk.Element.Ancestors("domain").Elements("metadata").Elements(PortableXml.Mark).Any();
+        var read = SourceLabel.FollowsDisk(disk) && !isRegistered ? disks.FindVolume(named) : null;
+        if (read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read)))
+        {
+            return disks.PartOf(read) == DiskPart.Snapshot ? disks.TopOf(read) : read;
+        }
+        return disks.FindRecorded(id, named);
     }
 
     /// <summary>Whether an element that names this top's volume, in any storage domain, was written for another disk.</summary>
     public static bool StandsForOtherDisk(DomainDisk disk, VolumeInfo top, DiskMap disks) =>
-        RecordedIdOf(disk) is { } id && disks.FindRecorded(id)?.Uuid != top.Uuid;
+        RecordedIdOf(disk) is { } id && FindRecorded(disk, id, top.Uuid, disks)?.Uuid != top.Uuid;
 
     /// <summary>Like <see cref="TopOf"/>, for an NBD element that may have the sockets of the disk's former domain.</summary>
     public static VolumeInfo? TopBehindSockets(DomainDisk disk, IReadOnlyList<VolumeInfo> all, DiskMap disks)

@@ -177,17 +177,17 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// <summary>Replaces the elements that name a disk by its path in another storage domain.</summary>
     public async Task RelinkAsync(VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
-        const string Definitions = "/etc/libvirt/qemu";
         var disks = DiskMap.Of(all);
+        IEnumerable<DomainDisk> Following(DomainXml domain) => domain.Disks.Where(disk => FollowsMove(disk, top, disks));
+
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
-        foreach (var xml in (Directory.Exists(Definitions) ? Directory.GetFiles(Definitions, "*.xml") : []).Select(File.ReadAllText))
+        foreach (var domain in LibvirtFiles.In("/etc/libvirt/qemu", "*.xml").Where(domain => Following(domain).Any()))
         {
-            if (!Mentions(xml, top, disks) || await Virsh.StoredAsync(DomainXml.Parse(xml).Uuid) is not { } stored)
+            if (await Virsh.StoredAsync(domain.Uuid) is not { } stored)
             {
                 continue;
             }
-            foreach (var disk in stored.Disks.Where(disk => NamesInAnyDomain(disk, top, disks))
-                .Where(disk => !DomainDisks.StandsForOtherDisk(disk, top, disks)))
+            foreach (var disk in Following(stored))
             {
                 // A registered guest gets the element that its next start would give it, so that the change is not taken for an edit.
                 var isRegistered = Guests.Definitions.PortableXml.RevisionOf(stored) is not null;
@@ -199,6 +199,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             }
         }
     }
+
+    /// <summary>Whether an element stands for a volume that has arrived from another storage domain.</summary>
+    public static bool FollowsMove(DomainDisk disk, VolumeInfo top, DiskMap disks) =>
+        NamesInAnyDomain(disk, top, disks) && !DomainDisks.StandsForOtherDisk(disk, top, disks);
 
     /// <summary>Gives disks of a domain's definition new sources, in one step.</summary>
     /// <param name="tops">The new top volumes, by target device name.</param>

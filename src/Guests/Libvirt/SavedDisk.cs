@@ -17,7 +17,7 @@ sealed record SavedDisk(PoolDisk Disk, VolumeInfo? Top, bool IsPresumed = false)
         {
             // The volume may have passed to another disk. A reader can stay on it only if it has become a lower layer.
             var stays = disk.Xml.ReadOnly && named is not null && map.PartOf(named) is not (DiskPart.Top or DiskPart.Template);
-            return new(disk, stays ? named : map.FindRecorded(id, disk.Ids.First()));
+            return new(disk, stays ? named : DomainDisks.FindRecorded(disk.Xml, id, disk.Ids.First(), map));
         }
         // A backing volume may lead to another disk. Only a writable one is then refused for having no recorded content.
         if (named is not null || disk.Xml.ReadOnly || DomainDisks.TopOf(disk, all, map) is not { } top)

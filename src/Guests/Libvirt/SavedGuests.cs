@@ -94,8 +94,8 @@ sealed class SavedGuests(LiveHost host, string folder)
             throw Refusal.NotFound($"{gone.Disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "
                 + $"state with '{boot}'.");
         }
-        var byMode = disks.ToLookup(one => one.Disk.Xml.ReadOnly, one => one.Top!);
-        var written = byMode[false].Where(top => top.Slot!.Role != VolumeRole.Shared);
+        var byMode = disks.ToLookup(one => one.Disk.Xml.ReadOnly);
+        var written = byMode[false].Select(one => one.Top!).Where(top => top.Slot!.Role != VolumeRole.Shared);
         if (!File.Exists(waiver) && await FindChangeAsync(saved, [.. written], [.. byMode[true]], all) is { } change)
         {
             var doubts = disks.Where(one => one.IsPresumed).Select(one => $" The volume of {one.Disk.Xml.Target} is gone, so the guest "
@@ -173,7 +173,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         return run with { Earlier = save.MissingFrom(all), Tops = run.Tops.SetItems(save.TopsIn(map, all)) };
     }
 
-    async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, List<VolumeInfo> readOnly, IReadOnlyList<VolumeInfo> all)
+    async Task<string?> FindChangeAsync(DomainXml saved, List<VolumeInfo> tops, List<SavedDisk> readOnly, IReadOnlyList<VolumeInfo> all)
     {
         var (id, run) = (IdIn(saved), Read(saved.Uuid));
         if (run is not { HasEnded: true })
@@ -205,13 +205,14 @@ sealed class SavedGuests(LiveHost host, string folder)
 
     /// <summary>A read-only source may have no entry. Its address changes if it has become a disk, or a lower layer of its disk.</summary>
     async Task<VolumeInfo?> FindChangedSourceAsync(
-        Run run, List<VolumeInfo> sources, List<VolumeInfo> written, IReadOnlyList<VolumeInfo> all)
+        Run run, List<SavedDisk> sources, List<VolumeInfo> written, IReadOnlyList<VolumeInfo> all)
     {
         var map = DiskMap.Of(all);
         var entries = run.Disks.RemoveRange(written.Select(map.AddressOf));
-        foreach (var source in sources)
+        foreach (var (source, named) in sources.Select(one => (one.Top!, one.Disk.Ids.First())))
         {
-            Guid[] addresses = [map.AddressOf(source), source.Uuid, run.Tops.GetValueOrDefault(source.Uuid)];
+            Guid[] addresses =
+                [map.AddressOf(source), source.Uuid, run.Tops.GetValueOrDefault(source.Uuid), run.Tops.GetValueOrDefault(named)];
             var recorded = addresses.Select(entries.GetValueOrDefault).FirstOrDefault(entry => entry is not null);
             if (recorded is not null && recorded != await ContentOfAsync(source, all))
             {
