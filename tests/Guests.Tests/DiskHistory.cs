@@ -8,7 +8,7 @@ using OvirtSpm.Workflows.Backups;
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>Runs random operations that pass volumes and names from one disk to another, on an SPM in memory.</summary>
-sealed class DiskHistory(BlockStoragePool pool, TestTerm term, Random random)
+sealed class DiskHistory(BlockStoragePool pool, TestTerm term, Random random, bool hasMoves)
 {
     const int Host = 5, MostVolumes = 9;
 
@@ -18,6 +18,9 @@ sealed class DiskHistory(BlockStoragePool pool, TestTerm term, Random random)
 
     /// <summary>The operations so far, each with the volumes that it left.</summary>
     public List<(string Kind, string Result)> Steps { get; } = [];
+
+    /// <summary>The ids of the disks that live on in another domain.</summary>
+    public HashSet<Guid> MovedAway { get; } = [];
 
     public async Task StepAsync()
     {
@@ -67,21 +70,32 @@ sealed class DiskHistory(BlockStoragePool pool, TestTerm term, Random random)
             13 => ("merge", () => pool.AskAsync(new VolumeChange.Merge { Volume = layer.Name })),
             14 => ("delete snapshot", () => ChangeAsync(new VolumeChange.DeleteSnapshot(snapshot))),
             15 => ("delete volume", () => pool.AskAsync(new DeleteVolumeRequest(Pick(volumes)!.Volume))),
+            16 when hasMoves => ("move", () => MoveAwayAsync(chain[0], top.Disk)),
             _ => ("delete disk", () => pool.AskAsync(new DeleteVolumeRequest(top.Volume, WithSnapshots: true) { KeepParents = true })),
         };
     }
 
     Task<VolumeReply> CreateAsync(string? parent) => pool.AskAsync(NewVolume(FreeName()) with { Parent = parent });
 
-    /// <summary>The SPM's steps for a running guest. Unlike the pull of an inactive disk, they keep a named parent.</summary>
-    async Task PullAsync(VolumeInfo upper, bool isCompleted)
+    Task PullAsync(VolumeInfo upper, bool isCompleted) =>
+        RunLiveAsync(upper, new LiveStep.Join(upper.Uuid, Pulls: true, DeletesSnapshot: false), isCompleted);
+
+    async Task MoveAwayAsync(VolumeInfo top, string? id)
+    {
+        await RunLiveAsync(top, new LiveStep.Departure(top.Uuid, WithSnapshots: random.Next(2) == 0), isCompleted: true);
+        MovedAway.Add(Guid.Parse(id!));
+        backups.RemoveAll(backup => backup.Disk == id);
+    }
+
+    /// <summary>The SPM's steps for a running guest.</summary>
+    async Task RunLiveAsync(VolumeInfo upper, LiveStep step, bool isCompleted)
     {
         var operation = (ulong)++count;
         var task = LiveMark.TaskOf(Host, operation);
         await term.MapsOf(Host).SetAsync(upper.Tags.Slot!.Value, ActivationMode.ReadWrite, 1);
         try
         {
-            await pool.AskAsync(new LiveStep.Join(upper.Uuid, Pulls: true, DeletesSnapshot: false) { Task = task });
+            await pool.AskAsync(step with { Task = task });
         }
         finally
         {

@@ -24,7 +24,7 @@ public sealed class DiskSourceProperties
         foreach (var seed in Enumerable.Range(1, count).Union(RareSeeds))
         {
             var (pool, term, _) = await TestPool.LeadAsync();
-            var history = new DiskHistory(pool, term, new Random(seed));
+            var history = new DiskHistory(pool, term, new Random(seed), hasMoves: seed % 4 == 2);
             if (await FirstFaultAsync(history, term) is { } fault)
             {
                 faults.Add($"seed {seed}: {fault}\n{string.Join('\n', history.Steps)}");
@@ -33,7 +33,7 @@ public sealed class DiskSourceProperties
             await term.EndAsync();
         }
         Assert.True(faults is [], faults.MinBy(fault => fault.Length));
-        Assert.Superset(new HashSet<string> { "branch", "overlay", "pull", "cancel", "replace", "restore", "revert", "merge" }, done);
+        Assert.Superset(new HashSet<string> { "branch", "overlay", "pull", "cancel", "replace", "restore", "move", "merge" }, done);
     }
 
     static IEnumerable<string> SourcesOf(VolumeInfo top, IReadOnlyList<VolumeInfo> all, Guid id)
@@ -57,7 +57,7 @@ public sealed class DiskSourceProperties
             await history.StepAsync();
             var (all, map) = (term.Work.Volumes, DiskMap.Of(term.Work.Volumes));
             var disks = map.Tops.ToLookup(top => map.IdOf(top)!.Value);
-            if (disks.FirstOrDefault(same => same.Count() > 1) is { } twins)
+            if (disks.FirstOrDefault(same => same.Count() > 1 || history.MovedAway.Contains(same.Key)) is { } twins)
             {
                 return $"two disks have the id {twins.Key}";
             }

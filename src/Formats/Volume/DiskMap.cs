@@ -56,13 +56,8 @@ public sealed class DiskMap
     public IReadOnlyList<VolumeInfo> TopsIn(Guid image) => images.GetValueOrDefault(image)?.Value.Tops ?? [];
 
     /// <returns>The top of the disk or template with this id, or null.</returns>
-    public VolumeInfo? FindDisk(Guid id)
-    {
-        var text = $"{id}";
-        var labeled = volumes.Where(one => one.Uuid == id || one.Slot?.Description.Contains(text, StringComparison.Ordinal) == true);
-        var candidates = labeled.Select(ImageOf).Prepend(id).Distinct().SelectMany(TopsIn);
-        return candidates.Where(top => IdOf(top) == id).ToList() is [var only] ? only : null;
-    }
+    public VolumeInfo? FindDisk(Guid id) =>
+        ImagesThatMention(id).SelectMany(image => image.Tops).Where(top => IdOf(top) == id).ToList() is [var only] ? only : null;
 
     /// <summary>Whether a top's id comes neither from its own label nor from that of a lower layer.</summary>
     public bool IsUnlabeled(VolumeInfo top) => top.Slot.DiskId() is null && (IdOf(top) == top.Uuid || IdOf(top) == ImageOf(top));
@@ -109,6 +104,18 @@ public sealed class DiskMap
     /// <summary>The base snapshots of a labeled top and of its replaced content, unless another disk would inherit their label.</summary>
     public IReadOnlyList<VolumeInfo> BasesOfBranch(VolumeInfo top) => Around(top).BasesOfBranch(top);
 
+    /// <summary>The named parents and base snapshots from which a disk could return if its top were gone.</summary>
+    /// <remarks>The top's id is not taken from its chain, so that labeling some of these does not hide the others.</remarks>
+    public IReadOnlyList<VolumeInfo> HeirsOf(VolumeInfo top)
+    {
+        if (PartOf(top) != DiskPart.Top)
+        {
+            return [];
+        }
+        var id = top.Slot.DiskId() ?? ImageOf(top);
+        return [.. ImagesThatMention(id).SelectMany(image => image.HeirsOf(id, top)).Union(BasesOfBranch(top))];
+    }
+
     /// <returns>The top that has the id which this lower layer would claim if it became a top itself.</returns>
     public VolumeInfo? HolderOfIdOf(VolumeInfo layer) => FindDisk(Around(layer).ClaimOf(layer));
 
@@ -122,6 +129,13 @@ public sealed class DiskMap
     private static Guid ImageOf(VolumeInfo volume) => volume.Slot?.Image ?? volume.Tags.Image ?? volume.Uuid;
 
     private static Guid Inverse(Guid uuid) => new([.. uuid.ToByteArray().Select(part => (byte)~part)]);
+
+    private IEnumerable<ImageDisks> ImagesThatMention(Guid id)
+    {
+        var text = $"{id}";
+        var labeled = volumes.Where(one => one.Uuid == id || one.Slot?.Description.Contains(text, StringComparison.Ordinal) == true);
+        return labeled.Select(ImageOf).Prepend(id).Distinct().Where(images.ContainsKey).Select(image => images[image].Value);
+    }
 
     /// <remarks>A volume that is not in the list, for example because it has just been deleted, is examined by itself.</remarks>
     private ImageDisks Around(VolumeInfo volume) =>

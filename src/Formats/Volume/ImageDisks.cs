@@ -116,6 +116,12 @@ internal sealed class ImageDisks
         return [.. layers.Values.Where(layer => ChainOf(layer).Count == 1 && DiskNameIn(layer) == NameOf(top)).Except(original)];
     }
 
+    /// <remarks>The layers of another top that claims the id are left out, because it would inherit their labels.</remarks>
+    public IEnumerable<VolumeInfo> HeirsOf(Guid id, VolumeInfo top) => layers.Values
+        .Where(layer => layer.Slot is { } slot && ClaimOf(layer) == id && (!slot.IsSnapshot() || ChainOf(layer).Count == 1))
+        .Except(Tops.Where(other => other.Uuid != top.Uuid && ClaimOf(other) == id).SelectMany(ChainOf)).Except(Tops)
+        .Where(layer => PartOf(layer) != DiskPart.Template);
+
     /// <summary>The uppermost label in a layer's chain, or else the image UUID. A layer without a valid slot claims neither.</summary>
     public Guid ClaimOf(VolumeInfo layer) =>
         layer.Slot is null ? layer.Uuid : ChainOf(layer).Select(one => one.Slot.DiskId()).FirstOrDefault(id => id is not null) ?? image;

@@ -106,6 +106,18 @@ static class DiskIds
         }
     }
 
+    /// <summary>Takes the id of a disk that moves to another domain from the layers that stay, which could become disks here.</summary>
+    /// <param name="leaving">The disk's top, and the layers that move with it.</param>
+    public static async Task SeparateLeftBehindAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
+    {
+        var top = leaving[0];
+        foreach (var layer in DiskMap.Of(work.Volumes).HeirsOf(top).ExceptBy(leaving.Select(one => one.Uuid), layer => layer.Uuid))
+        {
+            using var locked = work.Locks.Take([layer.Uuid]);
+            await LabelAsync(layer, SeparatedId.For(layer, top), work);
+        }
+    }
+
     /// <returns>The labels in the order in which they must be written.</returns>
     static List<(VolumeInfo Volume, Guid? Id)> SeparatingLabels(VolumeInfo? parent, VolumeInfo leaving, ImageWork work, bool isDeleted)
     {

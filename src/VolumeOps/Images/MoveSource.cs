@@ -107,6 +107,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                 }
                 await work.RefuseCoveredAsync(now[0]);
                 await RequireRemovableAsync(now);
+                await DiskIds.SeparateLeftBehindAsync(now, work);
                 now = [.. now.SkipLast(1), await new ImageDrift(work).FollowAsync(now[^1])];
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 removal = await BeginRemovalAsync(now);

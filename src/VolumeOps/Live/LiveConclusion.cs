@@ -139,8 +139,15 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
                 return KeepAsync;
             case (LiveKind.Arrival, true) or (LiveKind.Departure, false):
                 return KeepAsync;
-            case (LiveKind.Arrival or LiveKind.Departure, _) when volume.Mark.Text == LiveMark.WithSnapshots:
-                await MarkSnapshotsSpareAsync(volume);
+            case (LiveKind.Arrival or LiveKind.Departure, _):
+                if (volume.Mark.Text == LiveMark.WithSnapshots)
+                {
+                    await MarkSnapshotsSpareAsync(volume);
+                }
+                if (volume.Mark.Kind == LiveKind.Departure)
+                {
+                    await DiskIds.SeparateLeftBehindAsync([volume], work);
+                }
                 return () => DeleteAsync(volume);
             case (LiveKind.Spare, _):
                 return () => Task.CompletedTask;

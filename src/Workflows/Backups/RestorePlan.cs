@@ -27,6 +27,10 @@ abstract record RestorePlan
             return found;
         }
         var obstacle = ObstacleToId(backup, volumes, silent);
+        if (chosen is not null && others.FirstOrDefault(one => one.Domain.Domain == backup.Domain) is { } home)
+        {
+            obstacle ??= ObstacleElsewhere(backup, home);
+        }
         // A snapshot's content becomes the disk's only if the user names that disk.
         if (backup.Snapshot == true && (!inPlace || alias is null))
         {
@@ -72,6 +76,15 @@ abstract record RestorePlan
                 + (isLeftOver ? $" (if you no longer need that, 'spm disk delete {Shell.Word(id)}' frees the id for a restore)" : "");
         }
         return silent is null ? null : $"the original may still exist in domain '{silent}', which is attached but does not respond";
+    }
+
+    /// <summary>A named parent takes its disk's id back when its last child is deleted, unless that disk is in its domain.</summary>
+    static string? ObstacleElsewhere(BackupManifest backup, RestoreTarget home)
+    {
+        var parent = home.Volumes.FirstOrDefault(one => one.Image == backup.Image
+            && one is { Part: VolumePart.NamedParent or VolumePart.Retired, Snapshot: not true, Disk: null });
+        return parent is null ? null
+            : $"the original's guests would return to '{parent.Alias ?? parent.Volume}' (a restore into its domain prevents that)";
     }
 
     /// <remarks>A backup of an earlier release has only the image UUID, which a branch shares with its original.</remarks>

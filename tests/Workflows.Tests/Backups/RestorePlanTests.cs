@@ -66,6 +66,17 @@ public sealed class RestorePlanTests
     }
 
     [Fact]
+    public void An_overlay_gets_its_id_back_only_in_the_domain_where_its_parent_could_claim_it()
+    {
+        var home = Target(db with { Volume = $"{Guid.NewGuid()}", Alias = "parent", Part = VolumePart.NamedParent, Disk = null });
+        var other = Target() with { Domain = home.Domain with { Domain = "other" } };
+        var backup = Manifest(db) with { Domain = home.Domain.Domain };
+
+        Assert.IsType<RestorePlan.Recreate>(RestorePlan.For(backup, null, false, home, [other], null));
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(backup, null, false, other, [home], null));
+    }
+
+    [Fact]
     public void The_backup_of_a_snapshot_does_not_recreate_its_disk_in_place() =>
         Assert.Throws<Refusal>(() => RestorePlan.For(Manifest(db) with { Snapshot = true }, null, true, null, [Target()], null));
 

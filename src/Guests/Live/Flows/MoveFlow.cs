@@ -162,6 +162,10 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             flattenedBecause = why.Message;
             return false;
         }
+        catch (Refusal why) when (why is { Code: RefusalCode.Conflict, Reason: null })
+        {
+            throw Refusal.Conflict($"the disk was not moved: {why.Message} 'spm volume move' can move it without its snapshots.");
+        }
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid, WithSnapshots: true));
         return true;
     }
