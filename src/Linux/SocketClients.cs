@@ -68,6 +68,8 @@ sealed class SocketClients : INbdClients, IDisposable
         Denied,
     }
 
+    public bool HasAbsent => Describe([]) is not [];
+
     public void Changed(IReadOnlyList<int> connected, bool acceptsWrites, bool isReadOnly = false)
     {
         lock (guard)

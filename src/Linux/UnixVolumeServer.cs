@@ -85,6 +85,8 @@ sealed class UnixVolumeServer : IVolumeServer
         public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
             clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
 
+        public bool HasAbsentUsers => clients?.HasAbsent == true;
+
         public void ForgetUsers() => clients?.Forget();
 
         public void ForgetAbsent(int process) => clients?.ForgetAbsent(process);

@@ -95,6 +95,29 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         }
     }
 
+    /// <summary>Makes QEMU reconnect to the NBD sockets that it has not used since the node's restart.</summary>
+    /// <remarks>
+    /// Without a reconnect delay, the first requests to each socket fail. If one is the header update of a merge, QEMU has changed its
+    /// chain, but libvirt has not. The attempts are limited, because the absent user may be another guest.
+    /// </remarks>
+    public async Task ReconnectAsync(IEnumerable<LiveDisk> disks)
+    {
+        const int MostAttempts = 10;
+        var layers = disks.SelectMany(disk => disk.Volumes.Zip(disk.Chain.Images, (volume, image) => (volume.Uuid, image.FileNode)));
+        for (var attempt = 0; attempt < MostAttempts; attempt++)
+        {
+            if (layers.Where(layer => host.Volumes.HasAbsentUsers(layer.Uuid)).ToList() is not [_, ..] absent)
+            {
+                return;
+            }
+            foreach (var layer in absent)
+            {
+                await orders.TouchAsync(layer.FileNode);
+            }
+            await host.PauseAsync(TimeSpan.FromMilliseconds(100));
+        }
+    }
+
     /// <summary>Deletes the selected block nodes that no device uses.</summary>
     /// <exception cref="Refusal">QEMU still has one of them open.</exception>
     public async Task DropAsync(Func<OpenImage, bool> which)

@@ -26,6 +26,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         try
         {
             await guest.Orders.RunAsync("blockdev-add", new { Driver = "null-co", NodeName = task.Name, ReadOnly = true });
+            await guest.ReconnectAsync(disks);
             foreach (var disk in asked is GuestWork.Migrate ? [] : disks)
             {
                 await Checkpoints.GatherAsync(guest.Orders, disk.Chain.Images);

@@ -113,6 +113,9 @@ public sealed class GuestOrders(Func<string, JsonElement?, Task<JsonElement>> ex
         }
     }
 
+    /// <summary>Reads the start of a block node, and ignores the result.</summary>
+    public Task TouchAsync(string node) => TryAsync("human-monitor-command", new { CommandLine = $"qemu-io {node} \"read -q 0 4096\"" });
+
     /// <summary>Flushes QEMU's cache of an image. This uses the human monitor, because QMP has no such command.</summary>
     /// <remarks>In QEMU 7.2, "flush" fails silently. "reopen" without options also flushes, and does report a failure.</remarks>
     public async Task FlushAsync(string node)

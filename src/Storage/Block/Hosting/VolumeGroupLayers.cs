@@ -65,6 +65,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task ExtendAsync(Guid volume, long bytes) => extend($"{volume}", bytes);
 
+    public bool HasAbsentUsers(Guid volume) => activator.Find(volume)?.Served.HasAbsentUsers == true;
+
     public void NoteClosed(Guid volume, int process) => activator.Find(volume)?.Served.ForgetAbsent(process);
 
     public void Reserve(Guid volume, Guid top)
