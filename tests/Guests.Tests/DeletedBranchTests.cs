@@ -1,6 +1,8 @@
+using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.TestVolumes;
@@ -84,15 +86,17 @@ public sealed class DeletedBranchTests
         Assert.Null(SavedDisk.Find(OverNbd(""), [.. save.TopsIn(save.DisksIn(all), all)], null, left, DiskMap.Of(left)).Top);
     }
 
-    [Fact]
-    public void An_NBD_reader_stays_with_the_parent_of_a_pulled_overlay()
+    [Theory]
+    [InlineData("")]
+    [InlineData("<revision xmlns='urn:ovirt-spm:guest'>1-registered-while-running</revision>")]
+    public void An_NBD_reader_stays_with_the_parent_of_a_pulled_overlay(string mark)
     {
         var (parent, overlay) = (Volume(3, 0, "db"), Volume(2, 0, "today", 9));
         VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, overlay)) };
         var reader = Parse($"""
             <disk type='network'><source name='{SourceLabel.DiskExportNameOf(parent)}'><host socket='/absent/{Uuid(3)}.sock'/></source>
             <readonly/><target dev='vda'/></disk>
-            """, Entry(Image));
+            """, Entry(Image) + mark);
         VolumeInfo[] pulled = [Separated(parent), overlay], later = [Separated(Volume(4, 3, "db")), Volume(3, 0, "db@later"), overlay];
 
         Assert.All([pulled, later], all =>
@@ -101,6 +105,25 @@ public sealed class DeletedBranchTests
             Assert.Equal(all[0], SavedDisk.Find(reader, [KeyValuePair.Create(Uuid(3), Image)], null, all, DiskMap.Of(all)).Top);
         });
         Assert.True(DomainEditor.FollowsMove(reader.Xml, pulled[0], DiskMap.Of([pulled[0]])));
+    }
+
+    [Fact]
+    public void A_record_that_depends_on_a_name_is_rewritten_with_an_id_that_survives_labels_and_renames()
+    {
+        var record = new DomainDisk(XElement.Parse($"<disk><source image='{Image}' alias='today'/></disk>"));
+        VolumeInfo[] pulled = [Volume(1, 0, "db"), Volume(2, 0, "today")], swapped = [Volume(1, 0, "today", 1), Volume(2, 0, "kept", 2)];
+
+        var completed = new DomainDisk(PortableDisk.Element(record, PortableDisk.Find(record, Image, DiskMap.Of(pulled))!, pulled));
+
+        Assert.Equal(swapped[1], PortableDisk.Find(completed, Image, DiskMap.Of(swapped)));
+        Assert.Null(PortableDisk.Find(record, Image, DiskMap.Of(swapped)));
+
+        // Beside version 1.1.0, the record cannot get the id yet.
+        VolumeInfo[] labeled = [Volume(1, 0, "db", 1), Volume(2, 0, "today", 2)];
+        static DomainXml With(DomainDisk disk) => DomainXml.Parse(PortableXml.QueryFor($"{disk.Element}"));
+        var marked = PortableDisk.TryMarkBranches(With(record), With(completed), pulled)!;
+        Assert.Equal(labeled[1], PortableDisk.Find(marked.Disks[0], Image, DiskMap.Of(labeled)));
+        Assert.Null(PortableDisk.TryMarkBranches(marked, With(completed), labeled));
     }
 
     static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";

@@ -78,9 +78,10 @@ sealed class DefinitionUpkeep(
             return;
         }
         // R41: an SPM of 1.1.0 can pass a disk's id on to its branch. The support for rollbacks marks a later release.
-        if (host.Membership.IsValid && await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks))
+        var mayHaveIds = await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks);
+        if (host.Membership.IsValid && (mayHaveIds ? completed : PortableDisk.TryMarkBranches(guest.Definition, completed, all)) is { } xml)
         {
-            await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{completed.Root}" } : null);
+            await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{xml.Root}" } : null);
         }
     }
 

@@ -11,7 +11,7 @@ namespace OvirtSpm.Guests.Libvirt;
 /// merge writes that name into a qcow2 header, where version 1.1.0 would refuse it. Each drive has an entry, which counts only while the
 /// drive has that source. Its namespace starts like that of a run, so that every version leaves it out of registered definitions.
 /// <code>
-/// &lt;source xmlns="urn:ovirt-spm:run:drive:vda" path="SOCKET" disk="ID"/&gt;
+/// &lt;source xmlns="urn:ovirt-spm:run:drive:vda" path="SOCKET" disk="ID" [registered="yes"]/&gt;
 /// </code>
 /// </remarks>
 sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
@@ -30,9 +30,13 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         {
             return null;
         }
-        var entry = disk.Element.Ancestors("domain").Elements("metadata").Elements(NameOf(disk)).FirstOrDefault();
+        var entry = EntryOf(disk, NameOf(disk));
         return (string?)entry?.Attribute("path") == top.Path && Guid.TryParse((string?)entry.Attribute("disk"), out var id) ? id : null;
     }
+
+    /// <summary>False for a run that began before the registration, because its record may name another disk than the entry.</summary>
+    public static bool IsOfRegisteredGuest(DomainDisk disk) =>
+        EntryOf(disk, PortableXml.Mark) is not null && EntryOf(disk, NameOf(disk))?.Attribute("registered") is not null;
 
     /// <summary>Replaces a drive in XML that is about to be defined, and records its disk if the new source needs that.</summary>
     public static void Replace(DomainXml domain, DomainDisk drive, XElement element, Guid id)
@@ -101,7 +105,11 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     static Task<string> ChangeAsync(DomainXml domain, XName entry, params string[] change) =>
         Virsh.RunAsync("metadata", $"{domain.Uuid}", [domain.IsRunning ? "--live" : "--config", "--uri", entry.NamespaceName, .. change]);
 
-    static XAttribute[] AttributesOf(DomainDisk disk, Guid id) => [new("path", disk.Layers[0].Path), new("disk", id)];
+    static XElement? EntryOf(DomainDisk disk, XName name) =>
+        disk.Element.Ancestors("domain").Elements("metadata").Elements(name).FirstOrDefault();
+
+    static XAttribute?[] AttributesOf(DomainDisk disk, Guid id) =>
+        [new("path", disk.Layers[0].Path), new("disk", id), EntryOf(disk, PortableXml.Mark) is null ? null : new("registered", "yes")];
 
     static Guid? PresentIdOf(Guid uuid, IReadOnlyList<VolumeInfo> all)
     {

@@ -76,8 +76,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
     {
         // An NBD reader stays on the parent of a manual overlay, which gets an id of its own if the overlay is pulled.
         // A registered one follows the overlay, as its record does on every other host.
-        var isRegistered = disk.Element.Ancestors("domain").Elements("metadata").Elements(PortableXml.Mark).Any();
-        var read = SourceLabel.FollowsDisk(disk) && !isRegistered ? disks.FindVolume(named) : null;
+        var read = SourceLabel.FollowsDisk(disk) && !DiskMetadata.IsOfRegisteredGuest(disk) ? disks.FindVolume(named) : null;
         if (read is not null && disks.IdOf(read) is { } now && (now == id || SeparatedId.IsOf(now, read)))
         {
             return disks.PartOf(read) == DiskPart.Snapshot ? disks.TopOf(read) : read;

@@ -212,7 +212,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         foreach (var (source, named) in sources.Select(one => (one.Top!, one.Disk.Ids.First())))
         {
             Guid[] addresses =
-                [map.AddressOf(source), source.Uuid, run.Tops.GetValueOrDefault(source.Uuid), run.Tops.GetValueOrDefault(named)];
+                [map.AddressOf(source), source.Uuid, run.Tops.GetValueOrDefault(source.Uuid), named, run.Tops.GetValueOrDefault(named)];
             var recorded = addresses.Select(entries.GetValueOrDefault).FirstOrDefault(entry => entry is not null);
             if (recorded is not null && recorded != await ContentOfAsync(source, all))
             {
