@@ -141,7 +141,7 @@ sealed class DefinitionUpkeep(
     {
         while (!stop.IsCancellationRequested)
         {
-            var isReady = disks.IsReady;
+            var (isReady, hadHostId) = (disks.IsReady, host.Membership.IsValid);
             try
             {
                 // Storage or libvirt may hang, and must not delay the node's exit.
@@ -152,7 +152,17 @@ sealed class DefinitionUpkeep(
                 Defects.Note(failed, "maintaining registered guests");
                 DiagnosticLog.Tasks.Debug($"registered guests cannot be checked now: {failed.Message}");
             }
-            await Pause.ForAsync(isReady ? interval : Tick, host.Clock, stop);
+            var pause = isReady ? interval : Tick;
+            await (hadHostId ? Pause.ForAsync(pause, host.Clock, stop) : AwaitHostIdAsync(pause, stop));
+        }
+    }
+
+    /// <summary>A round without a host id cannot write records, so the next one starts as soon as the host has joined.</summary>
+    async Task AwaitHostIdAsync(TimeSpan longest, CancellationToken stop)
+    {
+        for (var waited = TimeSpan.Zero; waited < longest && !host.Membership.IsValid; waited += Tick)
+        {
+            await Pause.ForAsync(Tick, host.Clock, stop);
         }
     }
 }
