@@ -35,9 +35,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
     /// </summary>
-    public async Task<IGuestControl> ControlAsync() =>
-        (await orders.NodeNamesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
-        ? new VirshControl(Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!), host.Links)
+    public async Task<IGuestControl> ControlAsync() => await OwnerOfNodesAsync() is { } domain
+        ? new VirshControl(domain, host.Links)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
     public async Task<bool> HasBegunAsync(GuestTask task) => (await orders.NodeNamesAsync()).Contains(task.Name);
@@ -97,25 +96,33 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
 
     /// <summary>Makes QEMU reconnect to the NBD sockets that it has not used since the node's restart.</summary>
     /// <remarks>
-    /// Without a reconnect delay, the first requests to each socket fail. If one is the header update of a merge, QEMU has changed its
-    /// chain, but libvirt has not. The attempts are limited, because the absent user may be another guest.
+    /// libvirt 9.0 sets no reconnect delay, so the first requests to each socket fail. If one is the header update of a merge, QEMU
+    /// crashes, or changes its chain without libvirt. The attempts are limited, because the absent user may be another guest.
     /// </remarks>
-    public async Task ReconnectAsync(IEnumerable<LiveDisk> disks)
+    public async Task ReconnectAsync(IEnumerable<VolumeInfo> volumes)
     {
         const int MostAttempts = 10;
-        var layers = disks.SelectMany(disk => disk.Volumes.Zip(disk.Chain.Images, (volume, image) => (volume.Uuid, image.FileNode)));
-        for (var attempt = 0; attempt < MostAttempts; attempt++)
+        var absent = volumes.Select(volume => volume.Uuid).Where(host.Volumes.HasAbsentUsers).ToList();
+        if (absent is [] || await OwnerOfNodesAsync() is not { } domain)
         {
-            if (layers.Where(layer => host.Volumes.HasAbsentUsers(layer.Uuid)).ToList() is not [_, ..] absent)
+            return;
+        }
+        // QEMU's own graph cannot be read during a pull.
+        var layers = (await Libvirt.Virsh.CurrentAsync($"{domain}")).Disks.SelectMany(disk => disk.Layers)
+            .ToLookup(layer => host.VolumeAt(layer.Path));
+        // A read wakes a sleeping job, which could then finish before the layers are connected.
+        var jobs = await orders.JobsAsync();
+        await Task.WhenAll(jobs.Select(job => orders.TryAsync("block-job-pause", new { Device = job.Id })));
+        for (var attempt = 0; attempt < MostAttempts && absent is not []; attempt++)
+        {
+            foreach (var layer in absent.SelectMany(volume => layers[volume]))
             {
-                return;
-            }
-            foreach (var layer in absent)
-            {
-                await orders.TouchAsync(layer.FileNode);
+                await orders.TouchAsync($"libvirt-{layer.Index}-storage");
             }
             await host.PauseAsync(TimeSpan.FromMilliseconds(100));
+            absent = absent.FindAll(host.Volumes.HasAbsentUsers);
         }
+        await Task.WhenAll(jobs.Select(job => orders.TryAsync("block-job-resume", new { Device = job.Id })));
     }
 
     /// <summary>Deletes the selected block nodes that no device uses.</summary>
@@ -140,6 +147,11 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     }
 
     public Task DropAsync(Guid volume) => DropAsync(image => VolumeOf(image) == volume);
+
+    /// <returns>The libvirt domain, if libvirt has created QEMU's block nodes.</returns>
+    async Task<Guid?> OwnerOfNodesAsync() =>
+        (await orders.NodeNamesAsync()).Any(node => node.StartsWith("libvirt-", StringComparison.Ordinal))
+        ? Guid.Parse((await orders.RunAsync("query-uuid")).GetProperty("UUID").GetString()!) : null;
 
     LiveDisk Compare(OpenChain chain, IReadOnlyList<VolumeInfo> all)
     {

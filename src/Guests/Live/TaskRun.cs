@@ -26,9 +26,9 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         try
         {
             await guest.Orders.RunAsync("blockdev-add", new { Driver = "null-co", NodeName = task.Name, ReadOnly = true });
-            await guest.ReconnectAsync(disks);
             foreach (var disk in asked is GuestWork.Migrate ? [] : disks)
             {
+                await guest.ReconnectAsync(disk.Volumes);
                 await Checkpoints.GatherAsync(guest.Orders, disk.Chain.Images);
             }
             await flow.StartAsync(asked, guest, disks);
@@ -92,6 +92,7 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
         var disks = involved.Concat(all.Where(volume => task.Note.Disks.Contains(volume.Uuid)));
         host.RefusePostponed(disks.SelectMany(volume => SnapshotList.ChainOf(volume, all).Concat(SnapshotList.Above(volume, all))));
+        ReadmitTo(pool.Marked);
         var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
         hasLostGuest = guest is null;
         if (guest is not null)
@@ -127,6 +128,16 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         }
         await host.Settled(task.Note.Qmp);
         host.Notes.Remove(task.Id);
+    }
+
+    /// <summary>After a restart of the node, the sockets are new. QEMU would block on a scratch volume that it may not open.</summary>
+    void ReadmitTo(IEnumerable<VolumeInfo> marked)
+    {
+        if (LibvirtAddress.DomainOf(task.Note.Qmp) is not null)
+        {
+            var layers = marked.Where(volume => host.Find(volume.Uuid) is not null).Select(host.Volumes.Present);
+            layers.Where(layer => layer.IsSocket).ToList().ForEach(host.QemuAccess.Admit);
+        }
     }
 
     /// <summary>

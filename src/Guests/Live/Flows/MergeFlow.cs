@@ -3,9 +3,12 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// <summary>Merges two adjacent volumes: the upper is committed into the lower, or the lower is pulled into the upper.</summary>
 sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
 {
+    bool hasStartedHere;
+
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
         var (merge, disk) = ((GuestWork.Merge)asked, disks[0]);
+        hasStartedHere = true;
         RefuseExclusive(disks);
         var depth = disk.Volumes.TakeWhile(volume => volume.Uuid != Work.Note.Disks[0]).Count();
         var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
@@ -83,6 +86,11 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         if (pool.Marked is not [var upper])
         {
             return;
+        }
+        if (!hasStartedHere)
+        {
+            // The node has restarted while the job ran.
+            await guest.ReconnectAsync(SnapshotList.Above(upper, pool.All).Concat(SnapshotList.ChainOf(upper, pool.All)));
         }
         await FollowAsync(guest, upper);
         var pulls = upper.Mark!.Kind == LiveKind.Pull;
