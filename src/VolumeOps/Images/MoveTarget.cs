@@ -74,7 +74,8 @@ abstract class MoveTarget(ImageWork work)
             {
                 throw Refusal.Conflict(
                     $"the target domain already has a volume {volume.Name}, which does not come from an earlier attempt at this move. " +
-                    "It was not changed; delete it first if it is not needed.");
+                    "It was not changed; delete it first if it is not needed. If a live move has brought it there, the source has only " +
+                    "a leftover, so delete that one instead.");
             }
             await DeleteWithChildrenAsync(volume, from);
         }

@@ -89,7 +89,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
             using var turn = isTemplate ? await target.AwaitCopyTurnAsync(top.Uuid, stop) : null;
             if (isTemplate && target.Find(top.Uuid) is { IsUsable: true } there)
             {
-                replica = Identity(there.Slot!).Equals(Identity(top.Slot)) ? there : throw Refusal.Conflict(
+                replica = Identity(top.Uuid, there.Slot!).Equals(Identity(top.Uuid, top.Slot)) ? there : throw Refusal.Conflict(
                     $"the target domain has a different volume with the UUID of template {top.Name}. Delete it, or choose another domain.");
                 return;
             }
@@ -102,7 +102,12 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
         return replica;
     }
 
-    static object Identity(VolumeSlot slot) => (slot.Role, slot.Image, slot.CreatedUnixSeconds, slot.CapacityBytes, slot.Format);
+    /// <remarks>
+    /// A layer that a live move has left behind differs from its copy only in its label. A volume of an earlier release can get its own
+    /// UUID as a label after it was copied, so that one makes no difference.
+    /// </remarks>
+    static object Identity(Guid volume, VolumeSlot slot) =>
+        (slot.Role, slot.Image, slot.CreatedUnixSeconds, slot.CapacityBytes, slot.Format, slot.DiskId() ?? volume);
 
     async Task<IDisposable> BringTemplateAsync(Guid template, CancellationToken stop)
     {

@@ -47,6 +47,17 @@ public sealed class ChainMoveTests
     }
 
     [Fact]
+    public async Task A_template_that_was_made_of_a_leftover_is_not_taken_for_its_copy()
+    {
+        var (source, target) = (await LeadAsync(await full.Value), await LeadAsync(await empty.Value));
+        var (move, template) = (new VolumeMove(source.Leaving, target.Arriving), source.Work.Find("base"));
+        await move.ReplicateAsync("base", unseen, default);
+        await source.Work.WriteSlotAsync(template, slot => slot.WithDiskId(SeparatedId.For(template, template)));
+
+        Assert.Contains("a different volume", (await Assert.ThrowsAsync<Refusal>(() => move.RunAsync("db", unseen, default))).Message);
+    }
+
+    [Fact]
     public async Task Requests_for_the_same_template_share_one_copy()
     {
         var (source, target) = (await LeadAsync(await full.Value), await LeadAsync(await empty.Value));
