@@ -13,7 +13,7 @@ namespace OvirtSpm.Guests.Tests;
 public sealed class DiskSourceProperties
 {
     /// <summary>In these histories, a deleted disk's id or volume UUID could return with another disk.</summary>
-    static readonly int[] RareSeeds = [115, 249, 365, 376];
+    static readonly int[] RareSeeds = [115, 249, 365, 376, 490, 526];
 
     [Fact]
     public async Task R52_a_source_leads_to_the_disk_that_it_was_written_for_and_to_no_other()

@@ -136,8 +136,9 @@ internal sealed class ImageDisks
                 // The overlay continues the disk. It needs a label if the id is not the image's, or to override one further down.
                 return IdOf(parent) == image && chains[parent.Uuid].TrueForAll(layer => layer.Slot.DiskId() is null) ? null : IdOf(parent);
             default:
-                var isRecreated = Tops.All(top => ClaimOf(top) != image)
-                    && ChainOf(parent).TrueForAll(layer => layer.Slot.DiskId() is null && alias is not null && DiskNameIn(layer) == alias);
+                // Once an image has had a second disk, a snapshot's name no longer shows that it was the original's.
+                var isRecreated = Tops is [] && layers.Values.All(layer => layer.Slot.DiskId() is null)
+                    && ChainOf(parent).TrueForAll(layer => alias is not null && DiskNameIn(layer) == alias);
                 return isRecreated ? null : overlay;
         }
     }

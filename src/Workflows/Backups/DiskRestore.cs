@@ -22,7 +22,14 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         var silent = others.FirstOrDefault(other => other.Value is null)?.Domain.Name;
         var responding = others.Select(other => other.Value).OfType<RestoreTarget>().ToList();
         var plan = RestorePlan.For(backup, alias, inPlace, chosen, responding, silent);
-        return await ExecuteAsync(plan, (plan as RestorePlan.Replace)?.Home ?? chosen ?? await PlaceAsync(others));
+        var target = (plan as RestorePlan.Replace)?.Home ?? chosen ?? await PlaceAsync(others);
+        if (plan is RestorePlan.Recreate && chosen is null)
+        {
+            // Whether the disk may keep its id also depends on where it goes.
+            responding.RemoveAll(other => other.Domain.Domain == target.Domain.Domain);
+            plan = RestorePlan.For(backup, alias, inPlace, target, responding, silent);
+        }
+        return await ExecuteAsync(plan, target);
     }
 
     public async Task<VolumeReply> ExecuteAsync(RestorePlan plan, RestoreTarget target)

@@ -164,7 +164,8 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         // An interrupted replacement leaves the disk's snapshots without a top.
         var backup = source.ManifestOf(disk)!;
-        return domains.Find(domain => domain.Volumes.Any(volume => volume.Image == (backup.Disk ?? backup.Image)))
+        return domains.Find(domain => RestorePlan.HeirOf(backup, domain.Volumes) is not null)
+            ?? domains.Find(domain => domain.Volumes.Any(volume => volume.Image == (backup.Disk ?? backup.Image)))
             ?? domains.Find(domain => url is null && domain.Domain.Domain == backup.Domain) ?? domains[0];
     }
 

@@ -27,9 +27,9 @@ abstract record RestorePlan
             return found;
         }
         var obstacle = ObstacleToId(backup, volumes, silent);
-        if (chosen is not null && others.FirstOrDefault(one => one.Domain.Domain == backup.Domain) is { } home)
+        if (chosen is not null && HeirOf(backup, others.SelectMany(domain => domain.Volumes), alias) is { } heir)
         {
-            obstacle ??= ObstacleElsewhere(backup, home);
+            obstacle ??= $"the original's guests could return to '{heir.Alias ?? heir.Volume}' (a restore into its domain prevents that)";
         }
         // A snapshot's content becomes the disk's only if the user names that disk.
         if (backup.Snapshot == true && (!inPlace || alias is null))
@@ -78,13 +78,19 @@ abstract record RestorePlan
         return silent is null ? null : $"the original may still exist in domain '{silent}', which is attached but does not respond";
     }
 
-    /// <summary>A named parent takes its disk's id back when its last child is deleted, unless that disk is in its domain.</summary>
-    static string? ObstacleElsewhere(BackupManifest backup, RestoreTarget home)
+    /// <summary>A layer from which a deleted disk can return, unless the disk is restored into that layer's domain.</summary>
+    /// <remarks>R52: a named parent does that when its last child is deleted, and a snapshot under a volume with the disk's name.</remarks>
+    /// <param name="alias">The restored disk's name, if the user has chosen one.</param>
+    public static VolumeReply? HeirOf(BackupManifest backup, IEnumerable<VolumeReply> volumes, string? alias = null)
     {
-        var parent = home.Volumes.FirstOrDefault(one => one.Image == backup.Image
-            && one is { Part: VolumePart.NamedParent or VolumePart.Retired, Snapshot: not true, Disk: null });
-        return parent is null ? null
-            : $"the original's guests would return to '{parent.Alias ?? parent.Volume}' (a restore into its domain prevents that)";
+        var leavesNameFree = alias is not null && alias != backup.Alias;
+        bool CanReturn(VolumeReply layer) => layer.Part switch
+        {
+            VolumePart.Retired when layer.Snapshot == true => leavesNameFree && layer.Image == (backup.Disk ?? backup.Image),
+            VolumePart.Retired => layer.Alias?.Contains('@', StringComparison.Ordinal) != true,
+            var part => part == VolumePart.NamedParent,
+        };
+        return volumes.FirstOrDefault(one => (one.Image == backup.Image || one.Image == backup.Disk) && one.Disk is null && CanReturn(one));
     }
 
     /// <remarks>A backup of an earlier release has only the image UUID, which a branch shares with its original.</remarks>

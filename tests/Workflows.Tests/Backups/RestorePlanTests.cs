@@ -70,10 +70,21 @@ public sealed class RestorePlanTests
     {
         var home = Target(db with { Volume = $"{Guid.NewGuid()}", Alias = "parent", Part = VolumePart.NamedParent, Disk = null });
         var other = Target() with { Domain = home.Domain with { Domain = "other" } };
-        var backup = Manifest(db) with { Domain = home.Domain.Domain };
+        // The disk has moved since its backup.
+        var backup = Manifest(db) with { Domain = "other" };
 
         Assert.IsType<RestorePlan.Recreate>(RestorePlan.For(backup, null, false, home, [other], null));
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(backup, null, false, other, [home], null));
+    }
+
+    [Fact]
+    public void A_disk_that_can_be_recreated_on_its_snapshot_keeps_its_id_elsewhere_only_with_its_name()
+    {
+        var older = db with { Alias = "db@monday", Part = VolumePart.Retired, Disk = null };
+        var home = Target(older, older with { Volume = $"{Guid.NewGuid()}", Alias = "db@tuesday", Snapshot = true });
+
+        Assert.IsType<RestorePlan.Recreate>(RestorePlan.For(Manifest(db), null, false, Target(), [home], null));
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db), "other", false, Target(), [home], null));
     }
 
     [Fact]
