@@ -110,13 +110,38 @@ static class DiskIds
     /// <param name="leaving">The disk's top, and the layers that move with it.</param>
     public static async Task SeparateLeftBehindAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
     {
-        var top = leaving[0];
-        foreach (var layer in DiskMap.Of(work.Volumes).HeirsOf(top).ExceptBy(leaving.Select(one => one.Uuid), layer => layer.Uuid))
+        var (top, disks) = (leaving[0], DiskMap.Of(work.Volumes));
+        // If a parent was copied and also stays, only the copy may continue the disk that it once belonged to.
+        var copied = top.Mark?.Text == LiveMark.WithSnapshots ? FormerDisksBelow(top, disks, work) : [];
+        foreach (var layer in disks.HeirsOf(top).Concat(copied).ExceptBy(leaving.Select(one => one.Uuid), layer => layer.Uuid))
         {
             using var locked = work.Locks.Take([layer.Uuid]);
             await LabelAsync(layer, SeparatedId.For(layer, top), work);
         }
     }
+
+    /// <summary>Separates the parents that a move takes along from the disks that have their ids and stay here.</summary>
+    public static async Task SeparateCarriedAsync(VolumeInfo top, ImageWork work)
+    {
+        var disks = DiskMap.Of(work.Volumes);
+        foreach (var parent in FormerDisksBelow(top, disks, work))
+        {
+            if (disks.HolderOfIdOf(parent) is { } holder)
+            {
+                using var locked = work.Locks.Take([parent.Uuid]);
+                await LabelAsync(parent, SeparatedId.For(parent, holder), work);
+            }
+        }
+    }
+
+    /// <summary>The named parents in a chain that belong to no disk any more.</summary>
+    /// <remarks>One whose child is already marked as spare counts as a top.</remarks>
+    static List<VolumeInfo> FormerDisksBelow(VolumeInfo top, DiskMap disks, ImageWork work) =>
+    [
+        .. SnapshotList.WithoutTemplate(work.Chain(top)).Skip(1)
+            .Where(layer => layer is { Mark: null, ImpliedDescription: null, Slot: { Alias: not null } slot } && !slot.IsSnapshot())
+            .Where(layer => disks.IdOf(layer) is null || disks.PartOf(layer) == DiskPart.Top),
+    ];
 
     /// <returns>The labels in the order in which they must be written.</returns>
     static List<(VolumeInfo Volume, Guid? Id)> SeparatingLabels(VolumeInfo? parent, VolumeInfo leaving, ImageWork work, bool isDeleted)

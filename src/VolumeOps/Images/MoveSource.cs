@@ -65,6 +65,7 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
             return false;
         }
         await DiskIds.StoreAsync(leaf, work);
+        await DiskIds.SeparateCarriedAsync(Movable(work.Find(leaf.Name))[0], work);
         await DepartAsync(Movable(work.Find(leaf.Name)), copy);
         return true;
     }

@@ -94,6 +94,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             ImageWork.NotFlat(disk, "cannot be moved");
             RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
+            await DiskIds.SeparateCarriedAsync(disk, work);
         }
         if (disk.Mark != mark && disk.Mark?.Text != LiveMark.WithSnapshots)
         {
