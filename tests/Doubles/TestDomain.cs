@@ -108,7 +108,8 @@ sealed class TestTerm
         (Lun, Domain, Term, Counters, Maps) = (lun, domain, term, counters, maps);
         Removal = new VolumeRemoval(term, maps, () => 1, imager, host => Task.FromResult($"host {host}"));
         var layers = new LayerReduction(term, maps, imager, (host, limit) => Shorten(host, limit), Notes);
-        Work = new VolumeGroupWork(term, maps, () => 1, host => Task.FromResult($"host {host}"), Removal, layers, imager);
+        Work = new VolumeGroupWork(
+            term, maps, () => 1, host => Task.FromResult($"host {host}"), Removal, layers, imager, new TestChoice(1234 + term.Fence.Epoch));
         Creation = new VolumeCreation(
             term, maps, () => 1, imager, Removal, Work, GrowthPolicy.Default, new TestChoice(4711 + term.Fence.Epoch), TimeProvider.System, "test"); // not the uuids of the domain's own volumes, nor of a former term's
         Extension = new VolumeExtension(term, maps, () => 1, imager, WriterOfAsync);

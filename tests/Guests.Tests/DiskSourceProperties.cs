@@ -13,7 +13,7 @@ namespace OvirtSpm.Guests.Tests;
 public sealed class DiskSourceProperties
 {
     /// <summary>In these histories, a deleted disk's id or volume UUID could return with another disk.</summary>
-    static readonly int[] RareSeeds = [115, 249, 365, 376, 490, 526];
+    static readonly int[] OneDomainSeeds = [115, 249, 365, 376], RareSeeds = [.. OneDomainSeeds, 72, 199];
 
     [Fact]
     public async Task R52_a_source_leads_to_the_disk_that_it_was_written_for_and_to_no_other()
@@ -21,19 +21,26 @@ public sealed class DiskSourceProperties
         var count = int.Parse(Environment.GetEnvironmentVariable("SPM_HISTORIES") ?? "30", CultureInfo.InvariantCulture);
         List<string> faults = [];
         HashSet<string> done = [];
+        var (first, second) = (await TestDomain.LunAsync(TestDomain.Uuid, 4 << 20), await TestDomain.LunAsync(MovePools.There, 4 << 20));
         foreach (var seed in Enumerable.Range(1, count).Union(RareSeeds))
         {
-            var (pool, term, _) = await TestPool.LeadAsync();
-            var history = new DiskHistory(pool, term, new Random(seed), hasMoves: seed % 4 == 2);
-            if (await FirstFaultAsync(history, term) is { } fault)
+            List<HistoryDomain> domains = [await HistoryDomain.StartAsync(first, epoch: 2)];
+            if (!OneDomainSeeds.Contains(seed))
             {
-                faults.Add($"seed {seed}: {fault}\n{string.Join('\n', history.Steps)}");
+                // The epoch seeds the UUIDs that an SPM chooses.
+                domains.Add(await HistoryDomain.StartAsync(second, epoch: 3));
+            }
+            var history = new DiskHistory(domains, new Random(seed));
+            if (await Record.ExceptionAsync(() => CheckAsync(history, domains)) is { } fault)
+            {
+                faults.Add($"seed {seed}: {fault.Message}\n{string.Join('\n', history.Steps)}");
             }
             done.UnionWith(history.Steps.Select(step => step.Kind));
-            await term.EndAsync();
+            await Task.WhenAll(domains.Select(domain => domain.Term.EndAsync()));
         }
         Assert.True(faults is [], faults.MinBy(fault => fault.Length));
-        Assert.Superset(new HashSet<string> { "branch", "overlay", "pull", "cancel", "replace", "restore", "move", "merge" }, done);
+        Assert.Superset(
+            new HashSet<string> { "branch", "overlay", "pull", "cancel", "replace", "restore", "move", "live move", "merge" }, done);
     }
 
     static IEnumerable<string> SourcesOf(VolumeInfo top, IReadOnlyList<VolumeInfo> all, Guid id)
@@ -49,37 +56,41 @@ public sealed class DiskSourceProperties
             + $"<devices><disk type='network'><source><host socket='{socket}'/></source><target dev='vda'/></disk></devices>";
     }
 
-    static async Task<string?> FirstFaultAsync(DiskHistory history, TestTerm term)
+    static async Task CheckAsync(DiskHistory history, List<HistoryDomain> domains)
     {
         Dictionary<string, Source> sources = [];
         for (var step = 0; step < 50; step++)
         {
             await history.StepAsync();
-            var (all, map) = (term.Work.Volumes, DiskMap.Of(term.Work.Volumes));
-            var disks = map.Tops.ToLookup(top => map.IdOf(top)!.Value);
-            if (disks.FirstOrDefault(same => same.Count() > 1 || history.MovedAway.Contains(same.Key)) is { } twins)
+            var disks = (from domain in domains
+                         let map = DiskMap.Of(domain.Volumes)
+                         from top in map.Tops
+                         select (Id: map.IdOf(top)!.Value, Top: top, All: domain.Volumes)).ToList();
+            // A template is copied to each domain that has a disk on it.
+            var twins = disks.GroupBy(disk => disk.Id)
+                .FirstOrDefault(same => same.Count() > 1 && same.Any(disk => disk.Top.Slot!.Role != VolumeRole.Shared));
+            Assert.True(twins is null, $"two disks have the id {twins?.Key}");
+            foreach (var (id, top, all) in disks)
             {
-                return $"two disks have the id {twins.Key}";
-            }
-            foreach (var disk in disks)
-            {
-                foreach (var xml in SourcesOf(disk.Single(), all, disk.Key).Where(xml => !sources.ContainsKey(xml)))
+                foreach (var xml in SourcesOf(top, all, id).Where(xml => !sources.ContainsKey(xml)))
                 {
                     var domain = DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid>{xml}</domain>");
-                    sources[xml] = new(disk.Key, domain.Disks[0], PoolDisks.Of(domain).SingleOrDefault());
+                    sources[xml] = new(id, domain.Disks[0], PoolDisks.Of(domain).SingleOrDefault());
                 }
             }
-            // Each image could also have been moved or restored to a domain of its own.
-            foreach (var domain in all.GroupBy(volume => volume.Slot!.Image).Select(image => image.ToList()).Append([.. all]))
-            {
-                var own = DiskMap.Of(domain);
-                if (sources.Values.Select(source => source.FaultIn(domain, own)).FirstOrDefault(found => found is not null) is { } fault)
-                {
-                    return fault;
-                }
-            }
+            domains.ForEach(domain => Resolve(sources.Values, domain.Volumes));
         }
-        return null;
+    }
+
+    static void Resolve(IReadOnlyCollection<Source> sources, IReadOnlyList<VolumeInfo> all)
+    {
+        // Each image could also have been moved or restored to a domain of its own.
+        foreach (var domain in all.GroupBy(volume => volume.Slot!.Image).Select(image => image.ToList()).Append([.. all]))
+        {
+            var map = DiskMap.Of(domain);
+            var fault = sources.Select(source => source.FaultIn(domain, map)).FirstOrDefault(found => found is not null);
+            Assert.True(fault is null, fault);
+        }
     }
 
     /// <param name="Local">Null for the element of a registered definition.</param>

@@ -42,6 +42,10 @@ public sealed class DiskMap
 
     public static DiskMap Of(IEnumerable<VolumeInfo> volumes) => new([.. volumes]);
 
+    /// <summary>Whether a layer is named like a disk, rather than after one.</summary>
+    public static bool HasOwnName(VolumeInfo layer) =>
+        layer is { ImpliedDescription: null, Slot: { Alias: not null } slot } && !slot.IsSnapshot();
+
     public VolumeInfo? FindVolume(Guid uuid) => volumes.FirstOrDefault(volume => volume.Uuid == uuid);
 
     public DiskPart PartOf(VolumeInfo volume) => Around(volume).PartOf(volume);

@@ -67,7 +67,7 @@ internal sealed class ImageDisks
         {
             return DiskPart.Retired;
         }
-        return HasOwnName(layer) ? DiskPart.NamedParent : DiskPart.Snapshot;
+        return DiskMap.HasOwnName(layer) ? DiskPart.NamedParent : DiskPart.Snapshot;
     }
 
     public VolumeInfo? TopOf(VolumeInfo volume)
@@ -94,7 +94,8 @@ internal sealed class ImageDisks
         IEnumerable<VolumeInfo> guarding = [layers.GetValueOrDefault(volume.Uuid, volume)];
         if (PartOf(volume) is DiskPart.Top or DiskPart.NamedParent && TopOf(volume) is { } top)
         {
-            guarding = chains[top.Uuid].Where(layer => layer.Uuid == top.Uuid || HasOwnName(layer) && ClaimOf(layer) == IdOf(top));
+            guarding = chains[top.Uuid]
+                .Where(layer => layer.Uuid == top.Uuid || DiskMap.HasOwnName(layer) && ClaimOf(layer) == IdOf(top));
         }
         return [.. guarding.Where(layer => layer.Slot.IsProtected())];
     }
@@ -156,12 +157,9 @@ internal sealed class ImageDisks
         return kept.Where(volume => volume.Mark is not { Kind: LiveKind.Revert } mark || !kept.Exists(former => former.Name == mark.Text));
     }
 
-    private static bool HasOwnName(VolumeInfo layer) =>
-        layer is { ImpliedDescription: null, Slot: { Alias: not null } slot } && !slot.IsSnapshot();
-
     /// <returns>DISK of a snapshot's alias <c>DISK@NAME</c>; null for any other layer.</returns>
     private static string? DiskNameIn(VolumeInfo layer) =>
-        !HasOwnName(layer) && layer.Alias is { } alias && alias.LastIndexOf('@') is > 0 and var at ? alias[..at] : null;
+        !DiskMap.HasOwnName(layer) && layer.Alias is { } alias && alias.LastIndexOf('@') is > 0 and var at ? alias[..at] : null;
 
     /// <summary>The name that a top gives to its snapshots.</summary>
     private string NameOf(VolumeInfo top) => top.Alias ?? $"{image}"[..8];

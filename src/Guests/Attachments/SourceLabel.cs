@@ -20,11 +20,12 @@ static partial class SourceLabel
 
     const long DiskCode = 1L << 62, CodeStep = 4096, FirstTimeCode = DiskCode + CodeStep;
 
-    /// <returns>What follows the alias; empty unless the volume is a snapshot or the top of a branch.</returns>
+    /// <returns>What follows the alias; empty unless the volume is a snapshot, the top of a branch, or a template made of one.</returns>
     public static string SuffixOf(Guid address, VolumeInfo volume) => volume.Slot switch
     {
         { } slot when slot.TakenAt() is { } time => $"@@{time}",
         { Role: VolumeRole.Leaf } slot when slot.Image != address => BranchSuffix,
+        { Role: VolumeRole.Shared } slot when slot.Image != address && slot.DiskId() == address => BranchSuffix,
         _ => "",
     };
 

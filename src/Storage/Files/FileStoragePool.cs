@@ -20,7 +20,7 @@ sealed class FileStoragePool : LeadingPool
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.membership) = (term, membership);
-        work = new FileWork(term, space, uses, membership, clock) { Remove = RemoveAsync };
+        work = new FileWork(term, space, uses, membership, clock, choice) { Remove = RemoveAsync };
         allocations = new FileAllocations(term, clock);
         removal = new FileRemoval(term, work);
         disks = new DiskRemoval(work, (volume, asked, id, progress) => removal.DeleteAsync(volume, id, asked.Wipe, progress));

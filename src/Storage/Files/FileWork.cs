@@ -1,11 +1,12 @@
 using OvirtSpm.Formats;
+using OvirtSpm.Leases;
 using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Image operations on files. File locks hold the volumes (F2), and renames change them (F1).</summary>
-sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership, TimeProvider clock)
-    : ImageWork(term.Journal, term.Fence)
+sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membership membership, TimeProvider clock, IChoice choice)
+    : ImageWork(term.Journal, term.Fence, choice)
 {
     /// <summary>The unit to which sizes are rounded. Files themselves grow on demand.</summary>
     public const long StepBytes = 1 << 20;

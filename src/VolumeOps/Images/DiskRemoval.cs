@@ -28,8 +28,7 @@ sealed class DiskRemoval(ImageWork work, RemoveVolume remove)
             // The removal refuses a volume that has children.
             if (work.ChildrenOf(top) is [])
             {
-                await DiskIds.SeparateAsync(work.Find((snapshots.LastOrDefault() ?? top).Parent), top, work, isDeleted: true);
-                await DiskIds.LabelLeftoversAsync(top, snapshots, work);
+                await DiskSeparation.BeforeDeletionAsync(top, snapshots, work);
             }
             total = await remove(top, request, id, Step(0));
         }

@@ -1,6 +1,7 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats;
 using OvirtSpm.Formats.Domain;
+using OvirtSpm.Leases;
 
 namespace OvirtSpm.VolumeOps.Images;
 
@@ -8,7 +9,7 @@ namespace OvirtSpm.VolumeOps.Images;
 /// The storage primitives that image operations need: exclusive access to volumes across all hosts, and metadata updates.
 /// </summary>
 /// <remarks>The operations are independent of the storage; each kind of pool implements these primitives.</remarks>
-abstract class ImageWork(OperationJournal journal, PoolFence fence)
+abstract class ImageWork(OperationJournal journal, PoolFence fence, IChoice choice)
 {
     public VolumeLocks Locks { get; } = new();
 
@@ -18,6 +19,8 @@ abstract class ImageWork(OperationJournal journal, PoolFence fence)
     public abstract long ExtentBytes { get; }
 
     public abstract SpaceTags Rules { get; }
+
+    public Guid NewUuid() => RandomIdentity.Guid(choice);
 
     public abstract Task<PoolSpace> SpaceAsync();
 

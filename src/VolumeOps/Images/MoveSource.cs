@@ -65,7 +65,6 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
             return false;
         }
         await DiskIds.StoreAsync(leaf, work);
-        await DiskIds.SeparateCarriedAsync(Movable(work.Find(leaf.Name))[0], work);
         await DepartAsync(Movable(work.Find(leaf.Name)), copy);
         return true;
     }
@@ -108,7 +107,9 @@ abstract class MoveSource(ImageWork work, OperationJournal journal, RequestId? r
                 }
                 await work.RefuseCoveredAsync(now[0]);
                 await RequireRemovableAsync(now);
-                await DiskIds.SeparateLeftBehindAsync(now, work);
+                await DiskSeparation.OfCarriedAsync(now, work);
+                await DiskSeparation.OfLeftBehindAsync(now, work);
+                now = [.. now.Select(layer => work.Find(layer.Name))];
                 now = [.. now.SkipLast(1), await new ImageDrift(work).FollowAsync(now[^1])];
                 await copy(new Leaving(this, await DescribeAsync(now), now) { Departure = request });
                 removal = await BeginRemovalAsync(now);

@@ -146,7 +146,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
                 }
                 if (volume.Mark.Kind == LiveKind.Departure)
                 {
-                    await DiskIds.SeparateLeftBehindAsync([volume], work);
+                    await DiskSeparation.OfLeftBehindAsync([volume], work);
                 }
                 return () => DeleteAsync(volume);
             case (LiveKind.Spare, _):
@@ -230,7 +230,7 @@ sealed class LiveConclusion(ImageWork work, IVolumeImager imager, DecisionStore 
         var parent = upper.Parent;
         if ($"{parent}" == upper.Mark!.Text)
         {
-            await DiskIds.SeparatePulledAsync(upper, work);
+            await DiskSeparation.AfterPullAsync(upper, work);
             parent = work.Find(upper.Mark.Text).Parent;
         }
         await NameInHeaderAsync(upper, parent, how);

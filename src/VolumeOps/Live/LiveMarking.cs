@@ -94,7 +94,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
         {
             ImageWork.NotFlat(disk, "cannot be moved");
             RefuseOverHalfMerged(SnapshotList.Top(disk, work.Volumes, "cannot be moved"));
-            await DiskIds.SeparateCarriedAsync(disk, work);
+            await DiskSeparation.OfCarriedAsync([disk], work);
         }
         if (disk.Mark != mark && disk.Mark?.Text != LiveMark.WithSnapshots)
         {
@@ -134,7 +134,7 @@ sealed class LiveMarking(ImageWork work, CreateMarked create, MoveTarget arrival
                 : mark with { Kind = LiveKind.Commit, Text = lower.Tags.PartOf is null ? $"{lower.Slot!.CapacityBytes}" : "" };
             if (asked is { Pulls: true, DeletesSnapshot: false })
             {
-                DiskIds.RequireRoomToSeparate(lower, upper, mark, work);
+                DiskSeparation.RequireRoomForPull(lower, upper, mark, work);
             }
             await MarkAsync(upper, mark.On);
         }

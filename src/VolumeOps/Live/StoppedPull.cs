@@ -25,7 +25,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
         marking.CheckJoin(upper, work.Find(lower.Name), pulls: true);
         var mark = new LiveMark(LiveKind.Pull, 0, operation, lower.Name);
         ImageWork.RefuseOverfull(upper, "cannot be merged", mark.On);
-        DiskIds.RequireRoomToSeparate(work.Find(lower.Name), upper, mark, work);
+        DiskSeparation.RequireRoomForPull(work.Find(lower.Name), upper, mark, work);
 
         await (lower.Slot!.Format == VolumeFormat.Cow ? MeasureAsync(upper, lower) : Task.CompletedTask);
         await work.CopyAboveReserveAsync(stop => CopyAsync(upper, progress, stop), CancellationToken.None);

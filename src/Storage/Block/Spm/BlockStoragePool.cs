@@ -44,7 +44,7 @@ sealed class BlockStoragePool : LeadingPool
             (what, bytes) => new WorkProgress(what, bytes, clock, log.Info).Add);
         var views = new HostViews(term.Domain, membership, maps, askForView);
         var layers = new LayerReduction(term, maps, imager, (host, limit) => ShortenAsync(views, host, limit), log);
-        work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal, layers, imager);
+        work = new VolumeGroupWork(term, maps, () => membership.Generation, HostNameAsync, removal, layers, imager, choice);
         disks = new DiskRemoval(work, RemoveAsync);
         creation = new VolumeCreation(
             term, maps, () => membership.Generation, imager, removal, work, GrowthPolicy.Default, choice, clock, membership.Identity.Name);

@@ -52,7 +52,7 @@ public sealed class ChainMoveTests
         var (source, target) = (await LeadAsync(await full.Value), await LeadAsync(await empty.Value));
         var (move, template) = (new VolumeMove(source.Leaving, target.Arriving), source.Work.Find("base"));
         await move.ReplicateAsync("base", unseen, default);
-        await source.Work.WriteSlotAsync(template, slot => slot.WithDiskId(SeparatedId.For(template, template)));
+        await source.Work.WriteSlotAsync(template, slot => slot.WithDiskId(SeparatedId.For(template, Guid.Empty)));
 
         Assert.Contains("a different volume", (await Assert.ThrowsAsync<Refusal>(() => move.RunAsync("db", unseen, default))).Message);
     }

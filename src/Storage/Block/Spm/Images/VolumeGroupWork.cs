@@ -1,3 +1,4 @@
+using OvirtSpm.Leases;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.VolumeOps;
 
@@ -6,7 +7,7 @@ namespace OvirtSpm.Storage.Block.Spm.Images;
 /// <summary>Image operations on LVs. Activation map entries hold the volumes; commits and slot writes change them.</summary>
 sealed class VolumeGroupWork(
     SpmTerm term, ActivationMaps maps, Func<ulong> generation, Func<int, Task<string>> hostName, VolumeRemoval removal,
-    LayerReduction layers, IVolumeImager imager) : ImageWork(term.Journal, term.Fence)
+    LayerReduction layers, IVolumeImager imager, IChoice choice) : ImageWork(term.Journal, term.Fence, choice)
 {
     public override long ExtentBytes => term.Volumes.Group.ExtentSizeBytes;
 
