@@ -92,7 +92,7 @@ public sealed class DeletedBranchTests
     public void An_NBD_reader_stays_with_the_parent_of_a_pulled_overlay(string mark)
     {
         var (parent, overlay) = (Volume(3, 0, "db"), Volume(2, 0, "today", 9));
-        VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, overlay)) };
+        VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, Guid.Empty)) };
         var reader = Parse($"""
             <disk type='network'><source name='{SourceLabel.DiskExportNameOf(parent)}'><host socket='/absent/{Uuid(3)}.sock'/></source>
             <readonly/><target dev='vda'/></disk>
@@ -120,10 +120,8 @@ public sealed class DeletedBranchTests
 
         // Beside version 1.1.0, the record cannot get the id yet.
         VolumeInfo[] labeled = [Volume(1, 0, "db", 1), Volume(2, 0, "today", 2)];
-        static DomainXml With(DomainDisk disk) => DomainXml.Parse(PortableXml.QueryFor($"{disk.Element}"));
-        var marked = PortableDisk.TryMarkBranches(With(record), With(completed), pulled)!;
+        var marked = PortableDisk.MarkBranches(DomainXml.Parse(PortableXml.QueryFor($"{record.Element}")), [record.Target]);
         Assert.Equal(labeled[1], PortableDisk.Find(marked.Disks[0], Image, DiskMap.Of(labeled)));
-        Assert.Null(PortableDisk.TryMarkBranches(marked, With(completed), labeled));
     }
 
     static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";

@@ -79,7 +79,8 @@ sealed class DefinitionUpkeep(
         }
         // R41: an SPM of 1.1.0 can pass a disk's id on to its branch. The support for rollbacks marks a later release.
         var mayHaveIds = await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks);
-        if (host.Membership.IsValid && (mayHaveIds ? completed : PortableDisk.TryMarkBranches(guest.Definition, completed, all)) is { } xml)
+        var xml = mayHaveIds ? completed : await sources.TryMarkBranchesAsync(guest.Definition, completed, all);
+        if (xml is not null && host.Membership.IsValid)
         {
             await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{xml.Root}" } : null);
         }

@@ -56,6 +56,18 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
+    /// <inheritdoc cref="PortableDisk.MarkBranches"/>
+    /// <param name="completed">The same definition with the disks' ids.</param>
+    /// <returns>Null if no disk needs the mark.</returns>
+    public async Task<DomainXml?> TryMarkBranchesAsync(DomainXml recorded, DomainXml completed, IReadOnlyList<VolumeInfo> all)
+    {
+        var targets = recorded.Disks.Where((disk, at) => PortableXml.IdOf(disk) != PortableXml.IdOf(completed.Disks[at]))
+            .Where(disk => !PortableXml.IsBranchWithoutId(disk)).Select(disk => disk.Target).ToList();
+        // A reader's element can name a volume instead of an image, and would no longer be found with the mark.
+        var found = targets is [] ? [] : await ResolveAsync(PortableDisk.MarkBranches(recorded, targets), all);
+        return targets.FindAll(found.ContainsKey) is [_, ..] marked ? PortableDisk.MarkBranches(recorded, marked) : null;
+    }
+
     /// <exception cref="Refusal">A disk was not found.</exception>
     public async Task<DomainXml> RenderAsync(DomainXml portable, string? revision, IReadOnlyList<VolumeInfo>? all = null)
     {

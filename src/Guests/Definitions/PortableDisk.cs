@@ -46,21 +46,14 @@ static class PortableDisk
         return element;
     }
 
-    /// <summary>Marks the disks that only their aliases identify, as 1.1.0 does, so that they are found once they have labels.</summary>
-    /// <param name="completed">The same definition with the disks' ids.</param>
-    /// <returns>Null if no disk needs the mark.</returns>
-    public static DomainXml? TryMarkBranches(DomainXml recorded, DomainXml completed, IReadOnlyList<VolumeInfo> all)
+    /// <summary>Marks disks that only their aliases identify, as 1.1.0 does, so that they are found once they have labels.</summary>
+    public static DomainXml MarkBranches(DomainXml recorded, ICollection<string> targets) => PortableXml.Edit(recorded, copy =>
     {
-        // A reader's element can name a volume instead of an image.
-        bool NamesImage(DomainDisk disk) => !disk.ReadOnly || all.Any(volume => volume.Slot?.Image == PortableXml.ImageOf(disk));
-        List<DomainDisk> Unmarked(DomainXml domain) =>
-        [
-            .. domain.Disks.Where((disk, at) => PortableXml.IdOf(disk) != PortableXml.IdOf(completed.Disks[at])
-                && !PortableXml.IsBranchWithoutId(disk) && NamesImage(disk)),
-        ];
-        return Unmarked(recorded) is [] ? null : PortableXml.Edit(recorded, copy =>
-            Unmarked(copy).ForEach(disk => disk.Element.Element("source")!.SetAttributeValue("branch", "yes")));
-    }
+        foreach (var disk in copy.Disks.Where(disk => targets.Contains(disk.Target)))
+        {
+            disk.Element.Element("source")!.SetAttributeValue("branch", "yes");
+        }
+    });
 
     /// <summary>oVirt and earlier releases may have stored any text as an alias.</summary>
     static string? AliasInXml(VolumeInfo top) => top.Alias is { } alias ? PlainText.Xml(alias) : null;
