@@ -32,7 +32,7 @@ public sealed class GuestDoublesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("vda", null, "'spm disk delete data --domain DOMAIN'")]
+    [InlineData("vda", null, "'spm disk delete data --domain DOMAIN' or 'spm disk delete old --domain DOMAIN'")]
     [InlineData("vdb", null, null)]
     [InlineData("vdb", DefinitionReply.Stopped, "'spm guest unregister vm --domain DOMAIN'")]
     [InlineData("vdb", DefinitionReply.Moving, null)]
@@ -41,7 +41,7 @@ public sealed class GuestDoublesTests : IDisposable
         var own = new DefinitionStepReply(Disks: [Found("vda"), Found("vdb")]);
         var record = state is null ? null : new DefinitionReply("vm", Guid.AllBitsSet, "", state, null, null, []);
 
-        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, [own, new(record, Disks: [Found(target)])], Marks));
+        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, [own, new(record, Disks: [Found(target, "old")])], Marks));
 
         Assert.Equal(advice is null, refusal is null);
         Assert.Contains(advice ?? "", refusal?.Message ?? "");
@@ -56,5 +56,5 @@ public sealed class GuestDoublesTests : IDisposable
         Assert.Contains("lists a disk twice", Assert.Throws<Refusal>(() => GuestArchive.Read(data)).Message);
     }
 
-    static DiskSourceReply Found(string target) => new(target, "", "", null);
+    static DiskSourceReply Found(string target, string alias = "data") => new(target, $"<disk><source alias='{alias}'/></disk>", "", null);
 }

@@ -1,3 +1,5 @@
+using System.Xml.Linq;
+
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>A guest or disk that is restored while its domain is detached keeps its id, so it exists twice once that returns.</summary>
@@ -37,7 +39,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         var (replies, name) = (await others.AskAllAsync(query, QueryTimeout), alias ?? $"{disk}");
         if (replies.Exists(reply => reply?.Disks is [_, ..]))
         {
-            throw SeveralDisks($"disk '{name}'", name);
+            throw SeveralDisks($"disk '{name}'", [name, .. replies.SelectMany(reply => reply?.Disks ?? []).Select(NameOf)]);
         }
         if (replies.Contains(null))
         {
@@ -91,7 +93,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         disks.Select(PortableXml.IdOf).Append(hasOtherRecord ? portable.Uuid : null).OfType<Guid>().ToList().ForEach(marks.Add);
         if (disks is [var twice, ..])
         {
-            throw SeveralDisks($"{twice.Target} of guest '{portable.Name}'", PortableXml.AliasOf(twice) ?? $"{PortableXml.IdOf(twice)}");
+            throw SeveralDisks($"{twice.Target} of guest '{portable.Name}'", found[twice.Target].Select(NameOf));
         }
         if (hasOtherRecord)
         {
@@ -110,8 +112,18 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
         + $"Remove the outdated record with 'spm guest unregister {Shell.Word(guest)} --domain DOMAIN'.");
 
-    static Refusal SeveralDisks(string subject, string disk) => Refusal.Conflict($"{subject} is in several domains, {Cause}. "
-        + $"Delete the outdated disk with 'spm disk delete {Shell.Word(disk)} --domain DOMAIN'.");
+    /// <param name="names">The disk's name in each domain. Only the user knows which one is outdated.</param>
+    static Refusal SeveralDisks(string subject, IEnumerable<string> names)
+    {
+        var commands = string.Join(" or ", names.Distinct().Select(name => $"'spm disk delete {Shell.Word(name)} --domain DOMAIN'"));
+        return Refusal.Conflict($"{subject} is in several domains, {Cause}. Delete the outdated disk with {commands}.");
+    }
+
+    static string NameOf(DiskSourceReply found)
+    {
+        var disk = new DomainDisk(XElement.Parse(found.Portable));
+        return PortableXml.AliasOf(disk) ?? found.Volume ?? $"{PortableXml.IdOf(disk)}";
+    }
 
     static Refusal Undecided(string subject) => Refusal.Unavailable($"{subject} was in several domains, and a domain that may have the "
         + "current one does not respond. Try again when it does, or detach it if it is lost.");

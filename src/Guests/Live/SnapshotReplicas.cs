@@ -42,6 +42,13 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         }
     }
 
+    /// <summary>The uppermost of the copied layers that the source domain still has.</summary>
+    public async Task<VolumeInfo?> NewestLeftAsync()
+    {
+        var source = DiskMap.Of(await host.Volumes.ReadAsync());
+        return task.Note.Peer?.Snapshots?.Select(source.FindVolume).FirstOrDefault(layer => layer is { Mark: null });
+    }
+
     /// <summary>Stops the copy task, and deletes the snapshot copies that are still in the state "arriving".</summary>
     public async Task DiscardAsync()
     {

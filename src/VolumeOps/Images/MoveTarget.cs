@@ -73,9 +73,9 @@ abstract class MoveTarget(ImageWork work)
             if (volume.Tags.MovedFrom != from)
             {
                 throw Refusal.Conflict(
-                    $"the target domain already has a volume {volume.Name}, which does not come from an earlier attempt at this move. " +
-                    "It was not changed; delete it first if it is not needed. If a live move has brought it there, the source has only " +
-                    "a leftover, so delete that one instead.");
+                    $"the target domain already has a volume {volume.Name} ('{volume.Alias}'), which does not come from an earlier " +
+                    "attempt at this move. It was not changed. A live move leaves a layer in both domains if another guest reads it. " +
+                    "Compare 'spm disk list' of the two domains, and delete the copy that no disk or guest needs.");
             }
             await DeleteWithChildrenAsync(volume, from);
         }

@@ -108,6 +108,24 @@ public sealed class LiveMoveTests
     }
 
     [Fact]
+    public async Task A_move_names_the_snapshot_that_stays_for_its_reader()
+    {
+        var starting = LivePool.StartAsync("file", 1);
+        await using var block = await LivePool.StartAsync("block", 1, "db");
+        await using var files = await starting;
+        await block.SpmAsync("snapshot create db s1");
+        await block.Host.Client.ActivateAsync("db@s1", readOnly: true);
+        await block.Guest.StartAsync(block.Host);
+
+        var moved = await block.RunAsync(new GuestWork.Move(files.Host.Url));
+
+        Assert.Contains("'db@s1' was copied, and also stays", moved.Guest!.Remark, StringComparison.Ordinal);
+        await block.Host.Client.DeactivateAsync("db@s1");
+        await block.SpmAsync("volume delete db@s1");
+        Assert.Equal(0, await files.WritesInAsync("db@s1"));
+    }
+
+    [Fact]
     public async Task A_raw_disk_stays_raw_between_directories_and_the_command_says_when_a_LUN_makes_it_thin()
     {
         var (startingFiles, startingBlock) = (LivePool.StartAsync("file", 1), LivePool.StartAsync("block", 1));

@@ -114,7 +114,13 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                 await other.WatchGuestAsync(watched);
             }
         }
-        return await other.AskAsync(new GetVolumeRequest($"{Work.Note.Disks[0]}"));
+        var moved = await other.AskAsync(new GetVolumeRequest($"{Work.Note.Disks[0]}"));
+        if (moved.Parent is not null && await new SnapshotReplicas(Host, Work, other).NewestLeftAsync() is { } left)
+        {
+            Remark($"The layer '{left.Alias ?? left.Name}' was copied, and also stays in the source pool, because it is in use there. "
+                + "Delete it in the source when nothing reads it any more.");
+        }
+        return moved;
     }
 
     protected override bool IsTarget(LiveGuest guest, OpenImage image, VolumeInfo marked) => image.Path == Work.Note.Peer?.Path || image.Node == $"{Work.Name}-0";
