@@ -10,7 +10,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
 {
     const int Kept = 256;
 
-    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+    static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30), PauseTimeout = TimeSpan.FromSeconds(3);
 
     readonly OrderedDictionary<string, GuestTask> tasks = [];
     long ends;
@@ -139,6 +139,14 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         }
         host.Log.Info($"task {note.Task} ({note.Kind}) was interrupted and is resuming");
         _ = EndAsync(task, () => new TaskRun(host, task).SettleAsync());
+    }
+
+    /// <summary>Pauses the jobs that must not end while the node is stopped. A guest that does not respond is left as it is.</summary>
+    public async Task PauseJobsAsync()
+    {
+        var pausing = Task.WhenAll(Running.Select(task => task.PauseJobAsync()));
+        await pausing.WaitAsync(PauseTimeout, host.Clock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }
 
     async Task<GuestTask> StartAsync(GuestWork asked, string id)

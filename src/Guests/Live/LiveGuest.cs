@@ -111,8 +111,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         var layers = (await Libvirt.Virsh.CurrentAsync($"{domain}")).Disks.SelectMany(disk => disk.Layers)
             .ToLookup(layer => host.VolumeAt(layer.Path));
         // A read wakes a sleeping job, which could then finish before the layers are connected.
-        var jobs = await orders.JobsAsync();
-        await Task.WhenAll(jobs.Select(job => orders.TryAsync("block-job-pause", new { Device = job.Id })));
+        await SetJobsPausedAsync(true);
         for (var attempt = 0; attempt < MostAttempts && absent is not []; attempt++)
         {
             foreach (var layer in absent.SelectMany(volume => layers[volume]))
@@ -122,7 +121,14 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             await host.PauseAsync(TimeSpan.FromMilliseconds(100));
             absent = absent.FindAll(host.Volumes.HasAbsentUsers);
         }
-        await Task.WhenAll(jobs.Select(job => orders.TryAsync("block-job-resume", new { Device = job.Id })));
+        await SetJobsPausedAsync(false);
+    }
+
+    /// <param name="prefix">The start of the jobs' ids.</param>
+    public async Task SetJobsPausedAsync(bool isPaused, string prefix = "")
+    {
+        var jobs = (await orders.JobsAsync()).Where(job => job.Id.StartsWith(prefix, StringComparison.Ordinal));
+        await Task.WhenAll(jobs.Select(job => orders.TryAsync(isPaused ? "block-job-pause" : "block-job-resume", new { Device = job.Id })));
     }
 
     /// <summary>Deletes the selected block nodes that no device uses.</summary>

@@ -29,6 +29,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public GuestService Guests => guests;
 
+    /// <summary>Runs when the node stops, while it can still send commands to its guests.</summary>
+    public Func<Task> BeforeWatchesEnd { get; set; } = () => Task.CompletedTask;
+
     public PoolCounters Counters => volumes.Counters;
 
     /// <summary>Sends handover notices. If null, hosts detect a handover only by polling the lease.</summary>
@@ -214,6 +217,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             await ServeAsync(moves, stop);
             await dropping;
         }
+        await BeforeWatchesEnd();
         await guests.StopAsync();
     }
 

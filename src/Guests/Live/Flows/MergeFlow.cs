@@ -92,6 +92,12 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             // The node has restarted while the job ran.
             await guest.ReconnectAsync(SnapshotList.Above(upper, pool.All).Concat(SnapshotList.ChainOf(upper, pool.All)));
         }
+        if (Work.Note.Job is { } job && Host.Find(upper.Uuid) is not null && Host.Volumes.Present(upper).IsSocket)
+        {
+            // libvirt's job ends by itself, and QEMU 7.2 crashes if it cannot write the header then. So it pauses while the node is down.
+            Work.PauseJobAsync = () => guest.SetJobsPausedAsync(true, job);
+            await (hasStartedHere ? Task.CompletedTask : guest.SetJobsPausedAsync(false, job));
+        }
         await FollowAsync(guest, upper);
         var pulls = upper.Mark!.Kind == LiveKind.Pull;
         var (stays, goes) = pulls ? (upper.Uuid, Guid.Parse(upper.Mark.Text)) : (upper.Parent, upper.Uuid);
