@@ -108,7 +108,7 @@ sealed partial class LibvirtGuests
             throw DomainDisks.Outdated(
                 domain, disk, top, $"needs {path}, but this host has that volume at {host.Volumes.Present(volume).Path}");
         }
-        Admit(chain);
+        host.AdmitToSockets(chain);
         return attachment;
     }
 }

@@ -251,9 +251,6 @@ sealed partial class LibvirtGuests(
         Watch(guest, name ?? $"{domain}").RefreshDisks();
     }
 
-    void Admit(IEnumerable<VolumeInfo> volumes) =>
-        volumes.Select(host.Volumes.Present).Where(layer => !layer.IsFile).ToList().ForEach(host.QemuAccess.Admit);
-
     async Task ReleaseAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
         disks.RefuseUnready(needsHostId: false);
@@ -298,8 +295,8 @@ sealed partial class LibvirtGuests(
             // Grant access to the new sockets first. QEMU reads an image with bitmaps in order to describe it, so the watch cannot connect
             // until QEMU can open them.
             var all = await host.Volumes.ReadAsync();
-            Admit(own.Select(one => DiskMap.Of(all).FindAddress(one.Disk)).OfType<VolumeInfo>()
-                .SelectMany(top => SnapshotList.ChainOf(top, all)).Where(volume => host.Find(volume.Uuid) is not null));
+            host.AdmitToSockets(own.Select(one => DiskMap.Of(all).FindAddress(one.Disk)).OfType<VolumeInfo>()
+                .SelectMany(top => SnapshotList.ChainOf(top, all)));
         }
     }
 

@@ -32,9 +32,6 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 
     public GuestProgress Status { get; set; } = new(note.Guest);
 
-    /// <inheritdoc cref="GuestTasks.PauseJobsAsync"/>
-    public Func<Task> PauseJobAsync { get; set; } = () => Task.CompletedTask;
-
     public double Progress { get; set => field = Math.Max(field, Math.Min(value, 1)); }
 
     /// <summary>The first error; later ones are ignored.</summary>

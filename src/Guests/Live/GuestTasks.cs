@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.Guests.Live.Flows;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
@@ -144,7 +145,12 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     /// <summary>Pauses the jobs that must not end while the node is stopped. A guest that does not respond is left as it is.</summary>
     public async Task PauseJobsAsync()
     {
-        var pausing = Task.WhenAll(Running.Select(task => task.PauseJobAsync()));
+        if (host.IsStopping)
+        {
+            return;
+        }
+        host.IsStopping = true;
+        var pausing = Task.WhenAll(Running.Select(task => LiveFlow.Of(host, task).BeforeNodeStopsAsync()));
         await pausing.WaitAsync(PauseTimeout, host.Clock)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
     }

@@ -44,7 +44,17 @@ sealed record LiveHost(
     /// <summary>Cancelled when the node stops. Tasks are then interrupted, and resumed after its restart.</summary>
     public CancellationToken Ending { get; set; }
 
+    /// <summary>The node is closing its volumes, so a paused job must stay paused.</summary>
+    public bool IsStopping { get; set; }
+
     public ActiveVolumeReply? Find(Guid volume) => Active().FirstOrDefault(active => active.Volume == $"{volume}");
+
+    /// <summary>Lets libvirt's QEMU open those of the volumes that this node serves over NBD.</summary>
+    public void AdmitToSockets(IEnumerable<VolumeInfo> volumes)
+    {
+        var layers = volumes.IntersectBy(Active().Select(active => active.Volume), volume => $"{volume.Uuid}").Select(Volumes.Present);
+        layers.Where(layer => layer.IsSocket).ToList().ForEach(QemuAccess.Admit);
+    }
 
     public Task PauseAsync(TimeSpan time) => Task.Delay(time, Clock, Ending);
 

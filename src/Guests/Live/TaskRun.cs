@@ -91,8 +91,13 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         var pool = new TaskVolumes([.. all.Where(volume => volume.Mark?.Task == task.Id)], all);
         var involved = pool.Marked.SelectMany(volume => LiveMarks.Involved(volume, all)).ToList();
         var disks = involved.Concat(all.Where(volume => task.Note.Disks.Contains(volume.Uuid)));
-        host.RefusePostponed(disks.SelectMany(volume => SnapshotList.ChainOf(volume, all).Concat(SnapshotList.Above(volume, all))));
-        ReadmitTo(pool.Marked);
+        var layers = disks.SelectMany(volume => SnapshotList.ChainOf(volume, all).Concat(SnapshotList.Above(volume, all))).ToList();
+        host.RefusePostponed(layers);
+        if (LibvirtAddress.DomainOf(task.Note.Qmp) is not null)
+        {
+            // After a restart of the node, the sockets are new. QEMU must be able to open them before its job continues.
+            host.AdmitToSockets(layers.Union(pool.Marked));
+        }
         var guest = await new GuestSearch(host).OfAsync(task, [.. involved.Select(volume => volume.Uuid)]);
         hasLostGuest = guest is null;
         if (guest is not null)
@@ -128,16 +133,6 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         }
         await host.Settled(task.Note.Qmp);
         host.Notes.Remove(task.Id);
-    }
-
-    /// <summary>After a restart of the node, the sockets are new. QEMU would block on a scratch volume that it may not open.</summary>
-    void ReadmitTo(IEnumerable<VolumeInfo> marked)
-    {
-        if (LibvirtAddress.DomainOf(task.Note.Qmp) is not null)
-        {
-            var layers = marked.Where(volume => host.Find(volume.Uuid) is not null).Select(host.Volumes.Present);
-            layers.Where(layer => layer.IsSocket).ToList().ForEach(host.QemuAccess.Admit);
-        }
     }
 
     /// <summary>

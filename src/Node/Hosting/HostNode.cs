@@ -29,8 +29,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public GuestService Guests => guests;
 
-    /// <summary>Runs when the node stops, while it can still send commands to its guests.</summary>
-    public Func<Task> BeforeWatchesEnd { get; set; } = () => Task.CompletedTask;
+    /// <summary>Runs when the node stops, while its guests can still use their volumes. It may run twice.</summary>
+    public Func<Task> BeforeVolumesClose { get; set; } = () => Task.CompletedTask;
 
     public PoolCounters Counters => volumes.Counters;
 
@@ -217,7 +217,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             await ServeAsync(moves, stop);
             await dropping;
         }
-        await BeforeWatchesEnd();
+        // A node that stops without its host id serves its volumes until it exits.
+        await BeforeVolumesClose();
         await guests.StopAsync();
     }
 
@@ -287,6 +288,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         }
         // Finish before releasing the host id, because its activation map may then pass to another machine.
         await clearing;
+        await BeforeVolumesClose();
         // R8: close the volumes first. A guest that writes continuously would always have a write in flight.
         await volumes.CloseAsync();
         renewing.Cancel();

@@ -101,7 +101,7 @@ static class NodeComposition
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, saved,
             new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes), folder));
-        node.BeforeWatchesEnd = tasks.PauseJobsAsync;
+        node.BeforeVolumesClose = tasks.PauseJobsAsync;
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,

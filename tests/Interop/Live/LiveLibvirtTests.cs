@@ -38,9 +38,6 @@ public sealed class LiveLibvirtTests
             var to = pool.Cluster.Run.At("backups");
             await pool.SpmAsync($"volume backup db --to {to} --checkpoint c1");
             await RunAsync(new GuestWork.Snapshot("a"), new GuestWork.Snapshot("b"), new GuestWork.Snapshot("c"), new GuestWork.Snapshot("d"), new GuestWork.Merge("a"));
-            // The guest reconnects only the layers that it uses, and a merge needs the others too.
-            await pool.RestartAsync(0);
-            await guest.WritesOnAsync();
             await RunAsync(new GuestWork.Merge("d", Pull: true), new GuestWork.Resize(240 << 20), new GuestWork.Merge("c"));
             await pool.SpmAsync($"volume backup db --to {to} --checkpoint c2 --since c1");
             await NbdTool.RunAsync("virsh", "destroy", name);

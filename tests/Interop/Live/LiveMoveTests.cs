@@ -113,6 +113,8 @@ public sealed class LiveMoveTests
         var starting = LivePool.StartAsync("file", 1);
         await using var block = await LivePool.StartAsync("block", 1, "db");
         await using var files = await starting;
+        await NodeCluster.WaitAsync("the new pool has a CA", async () =>
+            await block.Host.Client.AskAsync(new AuthorityRequest()) is not null);
         await block.SpmAsync("snapshot create db s1");
         await block.Host.Client.ActivateAsync("db@s1", readOnly: true);
         await block.Guest.StartAsync(block.Host);

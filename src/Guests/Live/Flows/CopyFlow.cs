@@ -79,6 +79,8 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         switch (job.Status)
         {
+            case "paused" or "standby" when Host.IsStopping:
+                return Slow;
             case "concluded" when control.WaitsForDecision:
                 if (job.Error is { } error && !Work.IsCancelled)
                 {

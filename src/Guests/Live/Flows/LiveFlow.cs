@@ -55,6 +55,9 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
     /// <summary>Runs after the SPM has concluded the operation, if the guest is still running. It may run more than once.</summary>
     public virtual Task AfterConclusionAsync() => Task.CompletedTask;
 
+    /// <summary>Runs beside the task, in another instance of its flow.</summary>
+    public virtual Task BeforeNodeStopsAsync() => Task.CompletedTask;
+
     /// <summary>Returns the result of a successful task, after it has settled.</summary>
     public virtual Task<VolumeReply> ResultAsync() => host.Node().AskAsync(new GetVolumeRequest($"{task.Note.Result ?? task.Note.Disks[0]}"));
 

@@ -91,12 +91,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             // The node has restarted while the job ran.
             await guest.ReconnectAsync(SnapshotList.Above(upper, pool.All).Concat(SnapshotList.ChainOf(upper, pool.All)));
-        }
-        if (Work.Note.Job is { } job && Host.Find(upper.Uuid) is not null && Host.Volumes.Present(upper).IsSocket)
-        {
-            // libvirt's job ends by itself, and QEMU 7.2 crashes if it cannot write the header then. So it pauses while the node is down.
-            Work.PauseJobAsync = () => guest.SetJobsPausedAsync(true, job);
-            await (hasStartedHere ? Task.CompletedTask : guest.SetJobsPausedAsync(false, job));
+            await (Work.Note.Job is { } job ? guest.SetJobsPausedAsync(false, job) : Task.CompletedTask);
         }
         await FollowAsync(guest, upper);
         var pulls = upper.Mark!.Kind == LiveKind.Pull;
@@ -131,6 +126,16 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             var isTop = SnapshotList.Above(volume, pool.All).All(above => hasSwitched && above.Uuid == goes);
             await Host.Volumes.SetUseAsync(volume.Uuid, isTop ? LayerUse.Top : LayerUse.Below);
+        }
+    }
+
+    /// <summary>libvirt's job ends by itself, and QEMU 7.2 crashes if it cannot write the header over NBD then.</summary>
+    public override async Task BeforeNodeStopsAsync()
+    {
+        var usesNbd = Host.Find(Work.Note.Disks[0])?.Socket.EndsWith(".sock", StringComparison.Ordinal) == true;
+        if (usesNbd && Work.Note.Job is { } job && await new GuestSearch(Host).OfAsync(Work, Work.Note.Disks) is { } guest)
+        {
+            await guest.SetJobsPausedAsync(true, job);
         }
     }
 
