@@ -32,20 +32,17 @@ static class DiskSeparation
     public static Task AfterPullAsync(VolumeInfo pulled, ImageWork work) =>
         WriteAsync(LabelsForParent(work.Find(pulled.Parent), pulled, work), [pulled.Uuid], work);
 
-    /// <summary>Separates the parents that a move takes along from the disks that have their ids and stay here.</summary>
+    /// <summary>Takes the ids of former disks from the parents that a move takes along, because those disks can return here.</summary>
     /// <param name="leaving">The disk's top, and those of its layers that the caller has locked.</param>
-    public static Task OfCarriedAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
-    {
-        var disks = DiskMap.Of(work.Volumes);
-        return GiveNewIdsAsync(FormerDisksBelow(leaving[0], disks, work).Where(one => disks.HolderOfIdOf(one) is not null), leaving, work);
-    }
+    public static Task OfCarriedAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work) =>
+        GiveNewIdsAsync(FormerDisksBelow(leaving[0], DiskMap.Of(work.Volumes), work), leaving, work);
 
     /// <summary>Takes the id of a disk that moves to another domain from the layers that stay, which could become disks here.</summary>
     /// <param name="leaving">The disk's top, and the layers that move with it.</param>
     public static Task OfLeftBehindAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
     {
         var (top, disks) = (leaving[0], DiskMap.Of(work.Volumes));
-        // If a parent was copied and also stays, only the copy may continue the disk that it once belonged to.
+        // A parent that was copied and also stays must not share an id with its copy.
         var copied = top.Mark?.Text == LiveMark.WithSnapshots ? FormerDisksBelow(top, disks, work) : [];
         var staying = disks.HeirsOf(top).Concat(copied).ExceptBy(leaving.Select(one => one.Uuid), layer => layer.Uuid);
         return GiveNewIdsAsync(staying, leaving, work);

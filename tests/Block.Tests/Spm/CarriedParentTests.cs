@@ -15,7 +15,7 @@ public sealed class CarriedParentTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Only_one_domain_keeps_a_claim_to_the_id_of_the_first_overlay(bool isRestored)
+    public async Task Neither_the_parent_nor_its_copy_claims_the_id_of_the_first_overlay(bool isRestored)
     {
         var (pool, term, _) = await TestPool.LeadAsync();
         var parent = await pool.AskAsync(NewVolume("db", null));
@@ -36,7 +36,7 @@ public sealed class CarriedParentTests
         await term.MapsOf(Host).SetAsync(slot, ActivationMode.Inactive, 1);
         await pool.AskAsync(new LiveStep.End(LiveEnding.Settled) { Task = task });
 
-        Assert.Equal(isRestored, ofCopy is not null);
+        Assert.NotNull(ofCopy);
         Assert.Distinct([parent.Disk, $"{ofCopy}", (await pool.AskAsync(new GetVolumeRequest("db"))).Disk]);
     }
 
