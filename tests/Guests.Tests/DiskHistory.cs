@@ -78,7 +78,7 @@ sealed class DiskHistory(IReadOnlyList<HistoryDomain> domains, Random random)
             19 or 20 => ("move", () => home.MoveAsync(chain[0], other)),
             21 or 22 => ("live move", () => MoveLiveAsync(isCompleted: true)),
             23 => ("cancelled move", () => MoveLiveAsync(isCompleted: false)),
-            24 => ("template", () => ChangeAsync(new VolumeChange.MakeTemplate())),
+            24 => ("template", () => MakeTemplateAsync(Pick(volumes)!)),
             _ => ("delete disk", () => pool.AskAsync(new DeleteVolumeRequest(top.Volume, WithSnapshots: true) { KeepParents = true })),
         };
     }
@@ -89,6 +89,9 @@ sealed class DiskHistory(IReadOnlyList<HistoryDomain> domains, Random random)
         HomeOf(parent).Pool.AskAsync(NewVolume(FreeName()) with { Parent = parent?.Volume ?? "none" });
 
     Task<DeleteVolumeReply> DeleteAsync(VolumeReply volume) => HomeOf(volume).Pool.AskAsync(new DeleteVolumeRequest(volume.Volume));
+
+    Task<VolumeReply> MakeTemplateAsync(VolumeReply volume) =>
+        HomeOf(volume).Pool.AskAsync(new VolumeChange.MakeTemplate { Volume = volume.Volume });
 
     async Task RestoreAsync()
     {

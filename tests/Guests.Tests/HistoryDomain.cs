@@ -60,6 +60,8 @@ sealed class HistoryDomain(BlockStoragePool pool, TestTerm term)
             await ActivateAsync(read, ActivationMode.Inactive);
             await target.DiscardCopiesAsync();
         }
+        var twins = hasMoved ? SnapshotList.WithoutTemplate(target.Term.Work.Chain(target.Term.Work.Find(top.Name))) : [];
+        Assert.DoesNotContain(twins, copy => term.Work.Find(copy.Uuid) is { } left && left.Slot.DiskId() == copy.Slot.DiskId());
     }
 
     async Task<bool> CopyBelowAsync(VolumeInfo top, HistoryDomain target)

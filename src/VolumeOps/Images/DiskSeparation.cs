@@ -34,25 +34,27 @@ static class DiskSeparation
 
     /// <summary>Takes the ids of former disks from the parents that a move takes along, because those disks can return here.</summary>
     /// <param name="leaving">The disk's top, and those of its layers that the caller has locked.</param>
-    public static Task OfCarriedAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work) =>
-        GiveNewIdsAsync(FormerDisksBelow(leaving[0], DiskMap.Of(work.Volumes), work), leaving, work);
+    public static Task OfCarriedAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
+    {
+        var disks = DiskMap.Of(work.Volumes);
+        var former = LayersBelow(leaving[0], work).Where(layer => DiskMap.HasOwnName(layer) && disks.IdOf(layer) is null);
+        return GiveNewIdsAsync(former, leaving, work);
+    }
 
     /// <summary>Takes the id of a disk that moves to another domain from the layers that stay, which could become disks here.</summary>
     /// <param name="leaving">The disk's top, and the layers that move with it.</param>
     public static Task OfLeftBehindAsync(IReadOnlyList<VolumeInfo> leaving, ImageWork work)
     {
         var (top, disks) = (leaving[0], DiskMap.Of(work.Volumes));
-        // A parent that was copied and also stays must not share an id with its copy.
-        var copied = top.Mark?.Text == LiveMark.WithSnapshots ? FormerDisksBelow(top, disks, work) : [];
+        // A layer that was copied and also stays has the UUID of its copy, so only a label tells the two apart.
+        var copied = top.Mark?.Text == LiveMark.WithSnapshots ? LayersBelow(top, work) : [];
         var staying = disks.HeirsOf(top).Concat(copied).ExceptBy(leaving.Select(one => one.Uuid), layer => layer.Uuid);
         return GiveNewIdsAsync(staying, leaving, work);
     }
 
-    /// <summary>The named parents in a chain that belong to no disk any more.</summary>
-    /// <remarks>One whose child is already marked as spare counts as a top.</remarks>
-    static IEnumerable<VolumeInfo> FormerDisksBelow(VolumeInfo top, DiskMap disks, ImageWork work) =>
-        SnapshotList.WithoutTemplate(work.Chain(top)).Skip(1).Where(layer => layer.Mark is null && DiskMap.HasOwnName(layer))
-            .Where(layer => disks.IdOf(layer) is null || disks.PartOf(layer) == DiskPart.Top);
+    /// <remarks>It omits a template, and the layers that are marked as spare.</remarks>
+    static IEnumerable<VolumeInfo> LayersBelow(VolumeInfo top, ImageWork work) =>
+        SnapshotList.WithoutTemplate(work.Chain(top)).Skip(1).Where(layer => layer.Mark is null);
 
     /// <summary>A parent needs an id of its own before it loses a child and becomes a disk beside the one that it was part of.</summary>
     /// <returns>The labels in the order in which they must be written.</returns>
