@@ -37,6 +37,16 @@ public sealed class DirtyLayerTests : IDisposable
         Assert.Equal(2L << 30, qemu.Images.SizeBytes);
     }
 
+    [Fact]
+    public void A_live_resize_ends_only_when_the_header_has_the_new_size()
+    {
+        qemu.FailingHeaderWrites = 3;
+
+        Run(new GuestWork.Resize(2L << 30));
+
+        Assert.Equal(2L << 30, qemu.HeaderSizeBytes);
+    }
+
     void Run(GuestWork work)
     {
         world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(work with { Disks = ["db"] })));

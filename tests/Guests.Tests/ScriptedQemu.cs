@@ -37,6 +37,12 @@ sealed class ScriptedQemu : IQmpTransport
 
     public ScriptedImages Images { get; }
 
+    /// <summary>The number of resizes that change only the size in QEMU's memory.</summary>
+    public int FailingHeaderWrites { get; set; }
+
+    /// <summary>The size that the last resize has stored in the image.</summary>
+    public long? HeaderSizeBytes { get; private set; }
+
     public bool HasOpen(string socket) => !HasExited && Images.Sockets.ContainsValue(socket);
 
     public void Kill()
@@ -164,6 +170,11 @@ sealed class ScriptedQemu : IQmpTransport
                 return "a bitmap is inconsistent";
             case "block_resize":
                 Images.SizeBytes = (long)arguments["size"]!;
+                if (FailingHeaderWrites-- > 0)
+                {
+                    return "Failed to update the image size: Input/output error";
+                }
+                HeaderSizeBytes = Images.SizeBytes;
                 break;
             case "block-commit":
                 job = new CommitJob((string)arguments["job-id"]!, "ready");

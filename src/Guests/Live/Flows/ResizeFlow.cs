@@ -6,6 +6,8 @@ namespace OvirtSpm.Guests.Live.Flows;
 /// <summary>Enlarges a thin disk: first its slot, then this host's limit for the volume, then the image. QEMU notifies the guest.</summary>
 sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
 {
+    const string HeaderNotWritten = "Failed to update the image size";
+
     public override async Task StartAsync(GuestWork asked, LiveGuest guest, IReadOnlyList<LiveDisk> disks)
     {
         var (resize, top) = ((GuestWork.Resize)asked, disks[0].Top);
@@ -31,38 +33,46 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             return;
         }
-        var graph = await guest.GraphAsync();
-        var image = graph.Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
+        var ((image, root), size) = (await FindAsync(guest, volume), volume.Slot!.CapacityBytes);
         try
         {
-            if (image?.SizeBytes >= volume.Slot!.CapacityBytes)
+            if (image is not null && (image.SizeBytes >= size || !Work.IsCancelled))
             {
-                // Another program has resized the image; only this host's limit is still the old one.
+                var grows = image.SizeBytes < size;
+                await (grows ? Host.AwaitSwitchableAsync([volume.Uuid]) : Task.CompletedTask);
                 await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
+                await Checkpoints.RemoveAsync(guest.Orders, image, bitmap => grows && bitmap.IsInconsistent);
+                // Only ever grow: block_resize would silently shrink a larger image. An equal size may still be missing from the header.
+                if ((await FindAsync(guest, volume)).Image?.SizeBytes <= size)
+                {
+                    await guest.Orders.RunAsync("block_resize", new { NodeName = root, Size = size });
+                }
+                image = image with { SizeBytes = size };
             }
-            // Only ever grow: block_resize would silently shrink a larger image.
-            if (image?.SizeBytes < volume.Slot!.CapacityBytes && !Work.IsCancelled)
-            {
-                await Host.AwaitSwitchableAsync([volume.Uuid]);
-                await Host.Volumes.SetUseAsync(volume.Uuid, LayerUse.Top);
-                await Checkpoints.RemoveAsync(guest.Orders, image, bitmap => bitmap.IsInconsistent);
-                // QEMU notifies only the users of the node that is resized, and the device's node may be a filter above the image.
-                var root = graph.Chains.FirstOrDefault(chain => chain.Images[0].Node == image.Node)?.Root ?? image.Node;
-                await guest.Orders.RunAsync("block_resize", new { NodeName = root, Size = volume.Slot.CapacityBytes });
-                image = image with { SizeBytes = volume.Slot.CapacityBytes };
-            }
+        }
+        catch (QmpCommandException refused) when (refused.Message.Contains(HeaderNotWritten, StringComparison.Ordinal))
+        {
+            // QEMU already uses the new size, so the mark stays until the header has it too. If the guest exits, the SPM writes it.
+            throw Refusal.Unavailable($"{refused.Message}. The resize continues when QEMU can write to the disk.");
         }
         catch (QmpCommandException refused)
         {
             Work.Failure = Refusal.Conflict($"{refused.Message}. The disk keeps its size.");
         }
-        Work.SaveBestEffort(image?.SizeBytes >= volume.Slot!.CapacityBytes
-            ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
+        Work.SaveBestEffort(image?.SizeBytes >= size ? Work.Note with { IsDone = true } : Work.Note with { Ending = LiveEnding.Untouched });
     }
 
     public override Task AbandonAsync(TaskVolumes pool)
     {
         Work.SaveBestEffort(Work.Note with { IsDone = Work.Note.IsDone || pool.Marked.Count > 0 });
         return Task.CompletedTask;
+    }
+
+    /// <remarks>QEMU notifies only the users of the node that is resized, and the device's node may be a filter above the image.</remarks>
+    static async Task<(OpenImage? Image, string? Root)> FindAsync(LiveGuest guest, VolumeInfo volume)
+    {
+        var graph = await guest.GraphAsync();
+        var image = graph.Images.FirstOrDefault(open => guest.VolumeOf(open) == volume.Uuid);
+        return (image, graph.Chains.FirstOrDefault(chain => chain.Images[0].Node == image?.Node)?.Root ?? image?.Node);
     }
 }
