@@ -24,8 +24,8 @@ interface IServedVolume : IAsyncDisposable
     /// <summary>Whether writes that waited for space were given up within the last few seconds.</summary>
     bool HasJustDroppedWrites => false;
 
-    /// <summary>Whether a program has the volume open, but has not reconnected since the node's restart.</summary>
-    bool HasAbsentUsers => false;
+    /// <summary>The processes that have the volume open, but have not reconnected since the node's restart.</summary>
+    IReadOnlyList<int> AbsentUsers => [];
 
     /// <summary>Whether the path refers to this volume's socket or device.</summary>
     bool IsAt(string path) => path == SocketPath;

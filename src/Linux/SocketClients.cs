@@ -26,6 +26,7 @@ sealed class SocketClients : INbdClients, IDisposable
     /// <summary>Spares each write the lock while no other client may write.</summary>
     volatile int soleWriter = Nobody;
 
+    int[] present = [];
     Timer? retry;
     bool isDisposed;
 
@@ -68,13 +69,21 @@ sealed class SocketClients : INbdClients, IDisposable
         Denied,
     }
 
-    public bool HasAbsent => Describe([]) is not [];
+    /// <inheritdoc cref="DataPath.IServedVolume.AbsentUsers"/>
+    public IReadOnlyList<int> Absent()
+    {
+        lock (guard)
+        {
+            return [.. clients.Where(one => one.Value is { IsAbsent: true, HasExited: false }).Select(one => one.Key).Except(present)];
+        }
+    }
 
     public void Changed(IReadOnlyList<int> connected, bool acceptsWrites, bool isReadOnly = false)
     {
         lock (guard)
         {
             Remove((pid, client) => client.IsAbsent ? client.HasExited : !connected.Contains(pid));
+            present = [.. connected];
             visitors.RemoveWhere(process => !process.IsAlive);
             foreach (var pid in connected)
             {

@@ -85,7 +85,7 @@ sealed class UnixVolumeServer : IVolumeServer
         public async Task<IReadOnlyList<string>> UsersAsync(TimeSpan timeout) =>
             clients?.Describe(await server.ClientsAsync(timeout)) ?? [];
 
-        public bool HasAbsentUsers => clients?.HasAbsent == true;
+        public IReadOnlyList<int> AbsentUsers => clients?.Absent() ?? [];
 
         public void ForgetUsers() => clients?.Forget();
 

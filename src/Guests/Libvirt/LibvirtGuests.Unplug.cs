@@ -94,7 +94,7 @@ sealed partial class LibvirtGuests
         {
             return;
         }
-        if (unplugged.State == AttachmentState.Reader && PidOf(unplugged) is { } qemu)
+        if (unplugged.State == AttachmentState.Reader && PidOf(unplugged.GuestName) is { } qemu)
         {
             host.Volumes.NoteClosed(unplugged.Volume, qemu);
         }

@@ -161,7 +161,7 @@ sealed partial class LibvirtGuests(
 
     /// <summary>Checks the pid file instead of querying libvirt, which stops before the node does.</summary>
     public bool HasExited(Attachment attachment) => attachment.GuestName is not null && !starting.ContainsKey(attachment.Guest)
-        && (!File.Exists(PidFileOf(attachment)) || PidOf(attachment) is { } pid && ProcessIdentity.Of(pid) is null);
+        && (!File.Exists(PidFileOf(attachment.GuestName)) || PidOf(attachment.GuestName) is { } pid && ProcessIdentity.Of(pid) is null);
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -300,10 +300,10 @@ sealed partial class LibvirtGuests(
         }
     }
 
-    static string PidFileOf(Attachment attachment) => $"/run/libvirt/qemu/{attachment.GuestName}.pid";
+    static string PidFileOf(string? guest) => $"/run/libvirt/qemu/{guest}.pid";
 
-    static int? PidOf(Attachment attachment) =>
-        File.Exists(PidFileOf(attachment)) && int.TryParse(File.ReadAllText(PidFileOf(attachment)), out var pid) ? pid : null;
+    public static int? PidOf(string? guest) =>
+        File.Exists(PidFileOf(guest)) && int.TryParse(File.ReadAllText(PidFileOf(guest)), out var pid) ? pid : null;
 
     GuestWatch Watch(string guest, string name)
     {

@@ -60,8 +60,8 @@ interface ILiveVolumes
     /// <summary>Extends an active thin volume without using the reserve. Files grow by themselves.</summary>
     Task ExtendAsync(Guid volume, long bytes) => Task.CompletedTask;
 
-    /// <inheritdoc cref="DataPath.IServedVolume.HasAbsentUsers"/>
-    bool HasAbsentUsers(Guid volume) => false;
+    /// <inheritdoc cref="DataPath.IServedVolume.AbsentUsers"/>
+    IReadOnlyList<int> AbsentUsersOf(Guid volume) => [];
 
     /// <summary>Records that a QEMU has closed a volume. After a node restart, it does that to an idle one without connecting.</summary>
     void NoteClosed(Guid volume, int process)

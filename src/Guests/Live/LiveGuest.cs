@@ -97,19 +97,22 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>Makes QEMU reconnect to the NBD sockets that it has not used since the node's restart.</summary>
     /// <remarks>
     /// libvirt 9.0 sets no reconnect delay, so the first requests to each socket fail. If one is the header update of a merge, QEMU
-    /// crashes, or changes its chain without libvirt. The attempts are limited, because the absent user may be another guest.
+    /// crashes, or changes its chain without libvirt. After a request during the outage, QEMU retries only every 16 s.
     /// </remarks>
     public async Task ReconnectAsync(IEnumerable<VolumeInfo> volumes)
     {
-        const int MostAttempts = 10;
-        var absent = volumes.Select(volume => volume.Uuid).Where(host.Volumes.HasAbsentUsers).ToList();
+        const int MostAttempts = 150;
+        var absent = volumes.Select(volume => volume.Uuid).Where(volume => host.Volumes.AbsentUsersOf(volume) is not []).ToList();
         if (absent is [] || await OwnerOfNodesAsync() is not { } domain)
         {
             return;
         }
         // QEMU's own graph cannot be read during a pull.
-        var layers = (await Libvirt.Virsh.CurrentAsync($"{domain}")).Disks.SelectMany(disk => disk.Layers)
-            .ToLookup(layer => host.VolumeAt(layer.Path));
+        var xml = await Libvirt.Virsh.CurrentAsync($"{domain}");
+        var layers = xml.Disks.SelectMany(disk => disk.Layers).ToLookup(layer => host.VolumeAt(layer.Path));
+        var qemu = Libvirt.LibvirtGuests.PidOf(xml.Name);
+        bool IsAbsent(Guid volume) => layers.Contains(volume) && host.Volumes.AbsentUsersOf(volume).Any(user => user == (qemu ?? user));
+
         // A read wakes a sleeping job, which could then finish before the layers are connected.
         await SetJobsPausedAsync(true);
         for (var attempt = 0; attempt < MostAttempts && absent is not []; attempt++)
@@ -118,17 +121,19 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             {
                 await orders.TouchAsync($"libvirt-{layer.Index}-storage");
             }
-            await host.PauseAsync(TimeSpan.FromMilliseconds(100));
-            absent = absent.FindAll(host.Volumes.HasAbsentUsers);
+            await host.PauseAsync(TimeSpan.FromMilliseconds(200));
+            absent = absent.FindAll(IsAbsent);
         }
         await SetJobsPausedAsync(false);
     }
 
+    /// <remarks>A node that is stopping resumes none.</remarks>
     /// <param name="prefix">The start of the jobs' ids.</param>
     public async Task SetJobsPausedAsync(bool isPaused, string prefix = "")
     {
         var jobs = (await orders.JobsAsync()).Where(job => job.Id.StartsWith(prefix, StringComparison.Ordinal));
-        await Task.WhenAll(jobs.Select(job => orders.TryAsync(isPaused ? "block-job-pause" : "block-job-resume", new { Device = job.Id })));
+        var command = isPaused || host.IsStopping ? "block-job-pause" : "block-job-resume";
+        await Task.WhenAll(jobs.Select(job => orders.TryAsync(command, new { Device = job.Id })));
     }
 
     /// <summary>Deletes the selected block nodes that no device uses.</summary>

@@ -21,6 +21,8 @@ public sealed class NodeRestartTests
         await host.KillAsync("node", "TERM");
         Assert.Contains("\"paused\":true", await host.DoAsync("virsh qemu-monitor-command vm query-block-jobs"), StringComparison.Ordinal);
         await host.DoAsync("virsh blockjob vm vdb --bandwidth 0");
+        // The longer the node is down, the later QEMU reconnects.
+        await host.DoAsync("sleep 8");
         await StartNodeAsync();
         await host.UntilAsync("the merge is complete", "spm task list | grep merge | grep -w done");
 

@@ -65,7 +65,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
 
     public Task ExtendAsync(Guid volume, long bytes) => extend($"{volume}", bytes);
 
-    public bool HasAbsentUsers(Guid volume) => activator.Find(volume)?.Served.HasAbsentUsers == true;
+    public IReadOnlyList<int> AbsentUsersOf(Guid volume) => activator.Find(volume)?.Served.AbsentUsers ?? [];
 
     public void NoteClosed(Guid volume, int process) => activator.Find(volume)?.Served.ForgetAbsent(process);
 
