@@ -56,13 +56,14 @@ sealed class ImageResize(ImageWork work, IImageTool tool)
         {
             throw Refusal.Conflict($"the metadata of volume {volume.Name} is not valid; 'spm domain check' shows why.");
         }
-        if (slot.CapacityBytes < operation.ToBytes)
+        // After a failed live resize, version 1.1.0 may have recorded a size that the header lacks.
+        if (slot.CapacityBytes <= operation.ToBytes)
         {
             try
             {
                 ImageWork.RefuseOverfull(volume, "cannot be resized", now => Resized(now, operation.ToBytes));
                 var has = await tool.ResizeAsync(work.Layer(volume), operation.ToBytes, work.MayWrite, stop);
-                volume = await work.WriteSlotAsync(volume, now => Resized(now, has));
+                volume = has > slot.CapacityBytes ? await work.WriteSlotAsync(volume, now => Resized(now, has)) : volume;
             }
             catch (Refusal) when (work.MayWrite())
             {
