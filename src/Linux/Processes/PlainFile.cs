@@ -4,18 +4,21 @@ using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Opens a file in a directory that others can write, such as a backup share. It must be a regular file, and not a link.</summary>
-/// <remarks>Root would follow a link to any file of the host, and wait forever on a FIFO. The type is checked on the open handle.</remarks>
+/// <summary>Opens a file in a directory that others can write, such as a backup share. It must be a regular file.</summary>
+/// <remarks>
+/// Root would follow a link to any file of the host, and wait forever on a FIFO. The type is checked on the open handle. Reading follows a
+/// <see cref="TrustedLink"/>, and locking follows none.
+/// </remarks>
 static unsafe class PlainFile
 {
     const int O_CREAT = 0x40, O_NOCTTY = 0x100, O_NONBLOCK = 0x800, ELOOP = 40, LOCK_EX = 2, LOCK_NB = 4, OwnersOnly = 0b110_000_000;
 
-    /// <exception cref="Refusal">The path is a link or a special file.</exception>
+    /// <exception cref="Refusal">The path is another user's link, or a special file.</exception>
     /// <exception cref="IOException">The file does not exist or cannot be opened.</exception>
-    public static FileStream OpenRead(string path) => new(Open(Libc.AT_FDCWD, path, path, Libc.O_RDONLY), FileAccess.Read);
+    public static FileStream OpenRead(string path) => new(OpenToRead(path), FileAccess.Read);
 
     /// <inheritdoc cref="OpenRead"/>
-    public static IImageFile OpenImage(string path) => new ImageFile(path, Open(Libc.AT_FDCWD, path, path, Libc.O_RDONLY));
+    public static IImageFile OpenImage(string path) => new ImageFile(path, OpenToRead(path));
 
     /// <summary>Creates a file in a folder that is not a link either, and takes the same lock as <see cref="FileShare.None"/>.</summary>
     /// <returns>Null if another process holds the lock.</returns>
@@ -56,6 +59,8 @@ static unsafe class PlainFile
             throw IsLink(path);
         }
     }
+
+    static SafeFileHandle OpenToRead(string path) => Open(Libc.AT_FDCWD, TrustedLink.Follow(path), path, Libc.O_RDONLY);
 
     static SafeFileHandle Open(int directory, string name, string path, int flags)
     {

@@ -226,10 +226,16 @@ static class BackupVerbs
                     : await RestoreTarget.ReadAsync(context, place, address, parsed.GetValue(wait));
             }
 
+            var areNamed = true;
             if (places is [var root] && Directory.Exists(root)
                 && !BackupManifest.FilesIn(root, "*.qcow2").Any(file => File.Exists(BackupManifest.PathOf(file))))
             {
                 var catalog = new BackupCatalog(root, PlainFile.OpenImage);
+                if (moment is null)
+                {
+                    catalog.BrokenLinks.ForEach(link => context.Warn(link.Description));
+                }
+                areNamed = false;
                 var origins = BackupOrigins.Of(context, ReadChosenAsync);
                 (places, which) = ([.. await BackupSet.ChainInAsync(catalog, which, moment, origins, DateTimeOffset.UtcNow)], null);
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
@@ -238,7 +244,7 @@ static class BackupVerbs
             {
                 throw Refusal.Invalid("--checkpoint needs one existing backup directory, as it was given to 'spm volume backup --to'.");
             }
-            var (opened, newest) = await BackupSet.OpenAsync(places, which, PlainFile.OpenImage, stop);
+            var (opened, newest) = await BackupSet.OpenAsync(places, which, PlainFile.OpenImage, stop, areNamed);
             using var content = opened;
             var target = await ReadChosenAsync();
             var source = new ImageSource(newest.File, DiskFormat.Raw, content, content.SizeBytes);

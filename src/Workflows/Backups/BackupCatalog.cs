@@ -16,8 +16,9 @@ sealed partial class BackupCatalog
     readonly Cache cache;
 
     /// <param name="images">Reads only the backups of these images; null for all.</param>
-    public BackupCatalog(string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null)
-        : this(new Cache(directory, open), images, known: null)
+    /// <param name="namedFolder">A checkpoint's folder that the user has named, which may therefore be any link.</param>
+    public BackupCatalog(string directory, Func<string, IImageFile> open, IReadOnlyList<string>? images = null, string? namedFolder = null)
+        : this(new Cache(directory, open, namedFolder), images, known: null)
     {
     }
 
@@ -51,9 +52,11 @@ sealed partial class BackupCatalog
     /// <summary>The files whose manifest is missing or damaged, and the folders that cannot be read, with the reason.</summary>
     public Dictionary<string, string> Unreadable { get; } = [];
 
+    public List<BrokenLink> BrokenLinks => cache.Listing.BrokenLinks;
+
     /// <summary>Whether a later backup that cannot be read may be a manual increment of this one.</summary>
     public bool MayBeBaseOfUnreadable(StoredBackup backup) => Unreadable.Keys.Any(path =>
-        (cache.Listing.Denied.Contains(path) || IsOf(path, backup.Manifest.Image))
+        (cache.Listing.Denied.Contains(path) || BrokenLinks.Exists(link => link.Location == path) || IsOf(path, backup.Manifest.Image))
         && File.GetLastWriteTimeUtc(path) >= File.GetLastWriteTimeUtc(backup.File));
 
     /// <summary>Call this before choosing the newest backup.</summary>
@@ -64,6 +67,22 @@ sealed partial class BackupCatalog
             throw Refusal.Conflict($"{Unreadable[folder]} Run the command as its owner, or select a backup with --checkpoint.");
         }
     }
+
+    /// <summary>Call this after choosing the newest backup.</summary>
+    public void RefuseHiddenSuccessors(BackupManifest newest)
+    {
+        if (BrokenLinks.Find(link => link.MayHideNewerThan(newest, this)) is { } broken)
+        {
+            throw Refusal.Conflict($"{broken.Location} may be a newer checkpoint than '{newest.Checkpoint}', but it is a broken link. "
+                + $"Mount {broken.Target}, remove the link, or select a backup with --checkpoint.");
+        }
+    }
+
+    /// <summary>The name of the folder that a checkpoint's name stands for, which differs for a link such as <c>latest</c>.</summary>
+    public string FolderNameOf(string checkpoint) => cache.Listing.AliasTargetOf(Path.Combine(Location, checkpoint)) ?? checkpoint;
+
+    /// <summary>The nearest folder above a file that the user has named.</summary>
+    public string RootOf(string file) => Path.GetDirectoryName(file) == cache.NamedFolder ? cache.NamedFolder! : Location;
 
     /// <summary>The directory as it is now. What was verified is not read again.</summary>
     /// <param name="images">Reads only the backups of these images; null for all.</param>
@@ -77,7 +96,7 @@ sealed partial class BackupCatalog
     {
         if (!cache.Archives.TryGetValue(archive, out var index))
         {
-            index = cache.Archives[archive] = GuestArchives.ReadIndex(Location, archive);
+            index = cache.Archives[archive] = GuestArchives.ReadIndex(RootOf(archive), archive);
         }
         return index;
     }
@@ -94,7 +113,8 @@ sealed partial class BackupCatalog
         const string Prefix = ".*-????????.qcow2.", Suffix = ".part";
         var parts = cache.Listing.Read().Where(entry =>
             entry.IsFolder && FileSystemName.MatchesSimpleExpression($"{Prefix}*{Suffix}", Path.GetFileName(entry.Path)));
-        foreach (var inFolder in parts.Select(part => part.Path).GroupBy(part => Path.GetDirectoryName(part)!).ToList())
+        var byFolder = parts.Select(part => part.Path).GroupBy(part => Path.GetDirectoryName(part)!);
+        foreach (var inFolder in byFolder.Where(inFolder => !IsLinkedFolder(Location, inFolder.First())).ToList())
         {
             var published = inFolder.Where(part => !PlainFile.Exists(Path.Combine(part, ExportTarget.TemporaryName))).ToList();
             ScratchDirectory.RemoveLeftovers(inFolder.Key, Prefix, Suffix);
@@ -110,11 +130,11 @@ sealed partial class BackupCatalog
     }
 
     /// <summary>The directory itself may be a link, because the user has named it.</summary>
-    public static void RefuseLinkedFolder(string directory, string file)
+    public static void RequireTrustedFolder(string directory, string file)
     {
-        if (Path.GetDirectoryName(Path.GetRelativePath(directory, file)) is { Length: > 0 } checkpoint)
+        if (IsLinkedFolder(directory, file))
         {
-            PlainFile.RefuseLink(Path.Combine(directory, checkpoint));
+            TrustedLink.Follow(Path.GetDirectoryName(file)!);
         }
     }
 
@@ -169,7 +189,7 @@ sealed partial class BackupCatalog
     /// <summary>Why a backup cannot be restored, as far as that shows without reading the data.</summary>
     public string? ProblemOf(StoredBackup backup) => ChainOf(backup) switch
     {
-        [{ Manifest: { Base: not null } first }, ..] => $"the backup of checkpoint '{first.Since}' is missing",
+        [{ Manifest: { Base: not null } first }, ..] => AbsenceOf(first.Since),
         var chain => chain.Select(FileProblemOf).FirstOrDefault(problem => problem is not null),
     };
 
@@ -192,16 +212,26 @@ sealed partial class BackupCatalog
         : byDisk[(backup.Disk, id)].MaxBy(one => one.IsAutomatic)
             ?? (backup.Manifest.Number is null && byImage[(backup.Manifest.Image, id)].ToList() is [var only] ? only : null);
 
+    string AbsenceOf(string? checkpoint)
+    {
+        var folder = Path.Combine(Location, checkpoint ?? "");
+        var cause = Unreadable.FirstOrDefault(one => one.Key == folder || Path.GetDirectoryName(one.Key) == folder).Value;
+        return $"the backup of checkpoint '{checkpoint}' is missing{(cause is null ? "" : $": {cause.TrimEnd('.')}")}";
+    }
+
+    static bool IsLinkedFolder(string directory, string file) =>
+        Path.GetDirectoryName(Path.GetRelativePath(directory, file)) is { Length: > 0 } checkpoint
+        && new FileInfo(Path.Combine(directory, checkpoint)).LinkTarget is not null;
+
     static string? FileProblemOf(StoredBackup link)
     {
-        var file = new FileInfo(link.File);
         try
         {
-            if (file.LinkTarget is not null)
-            {
-                return $"{link.File} is a symbolic link, which is not followed";
-            }
-            return file.Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null;
+            return new FileInfo(TrustedLink.Follow(link.File)).Length < link.Manifest.FileBytes ? $"{link.File} is truncated" : null;
+        }
+        catch (Refusal untrusted)
+        {
+            return untrusted.Message.TrimEnd('.');
         }
         catch (Exception absent) when (absent is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -223,8 +253,9 @@ sealed partial class BackupCatalog
         var files = cache.Listing.Files();
         foreach (var folder in cache.Listing.Denied)
         {
-            Unreadable[folder] = $"{folder} may hold backups, but this user may not read it, or it is a broken link.";
+            Unreadable[folder] = $"{folder} may hold backups, but this user may not read it.";
         }
+        BrokenLinks.ForEach(link => Unreadable[link.Location] = $"{link.Description}.");
         ArchiveFiles.AddRange(files.Where(file => file.EndsWith(GuestArchives.Suffix, StringComparison.Ordinal)));
         var endings = images?.Select(image => $"-{image.Split('-')[0]}").ToList();
         bool IsWanted(string file) => endings?.Exists(ending => Path.GetFileNameWithoutExtension(file.AsSpan()).EndsWith(ending)) ?? true;
@@ -235,8 +266,9 @@ sealed partial class BackupCatalog
         {
             try
             {
-                RefuseLinkedFolder(Location, file);
-                found.Add(new StoredBackup(file, BackupManifest.Read(BackupManifest.PathOf(file))));
+                RequireTrustedFolder(RootOf(file), file);
+                var manifest = BackupManifest.Read(BackupManifest.PathOf(file));
+                found.Add(new StoredBackup(file, manifest) { IsInLinkedFolder = IsLinkedFolder(Location, file) });
             }
             catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
             {
@@ -263,7 +295,7 @@ sealed partial class BackupCatalog
     private static partial Regex OurName();
 
     /// <summary>What the catalogs of one command share.</summary>
-    sealed record Cache(string Location, Func<string, IImageFile> Open)
+    sealed record Cache(string Location, Func<string, IImageFile> Open, string? NamedFolder = null)
     {
         public BackupListing Listing { get; } = new(Location, TimeProvider.System);
 

@@ -32,7 +32,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         GuestArchive archive;
         try
         {
-            archive = GuestArchives.Read(catalog.Location, file);
+            archive = GuestArchives.Read(catalog.RootOf(file), file);
             DefinitionGate.RequireRestorable(archive);
         }
         catch (Refusal damaged)
@@ -90,7 +90,11 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         }
         var ofGuests = archives.Where(one => one.Problem is not null)
             .Select(one => one.Uuid is null ? one.Problem! : $"{one.File}: {one.Problem}");
-        List<string> problems = [.. catalog.Unreadable.Values, .. ofGuests];
+        var newest = catalog.All.MaxBy(one => one.Manifest.Taken)?.Manifest;
+        var harmless = catalog.BrokenLinks.FindAll(link => newest is not null && !link.MayHideNewerThan(newest, catalog));
+        harmless.ForEach(link => context.Warn(link.Description));
+        var unreadable = catalog.Unreadable.ExceptBy(harmless.Select(link => link.Location), one => one.Key);
+        List<string> problems = [.. unreadable.Select(one => one.Value), .. ofGuests];
         problems.ForEach(context.Note);
         if (disks.Count(one => one.Problem is not null) + problems.Count is > 0 and var broken)
         {
@@ -133,7 +137,7 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
     static BackupListEntry EntryOf(StoredBackup backup, string? problem)
     {
         var (file, manifest) = backup;
-        var fileBytes = File.Exists(file) ? new FileInfo(file).Length : 0;
+        var fileBytes = new FileInfo(RealPath.Of(file) ?? file) is { Exists: true, LinkTarget: null } stored ? stored.Length : 0;
         return new(
             $"{backup.Disk}", manifest.Image, manifest.Checkpoint, manifest.Since, manifest.Taken, manifest.SizeBytes, file, fileBytes,
             problem);

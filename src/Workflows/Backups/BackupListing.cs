@@ -14,15 +14,18 @@ sealed partial class BackupListing(string directory, TimeProvider clock)
 
     readonly Dictionary<string, Contents> folders = [];
 
-    /// <summary>The folders that this user may not read, and the links to folders elsewhere that are not there now.</summary>
+    /// <summary>The folders that this user may not read.</summary>
     public SortedSet<string> Denied { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Those that the last reading has found.</summary>
+    public List<BrokenLink> BrokenLinks { get; private set; } = [];
 
     /// <summary>The entries of the directory and of its checkpoints' folders.</summary>
     public List<(string Path, bool IsFolder)> Read()
     {
         var own = List(directory);
-        Denied.UnionWith(own.Where(entry => !entry.IsFolder).Select(entry => entry.Path).Where(LeadsNowhere));
-        var checkpoints = own.Where(entry => entry.IsFolder && !IsAlias(entry.Path));
+        BrokenLinks = [.. own.Where(entry => !entry.IsFolder).Select(entry => AsBrokenLink(entry.Path)).OfType<BrokenLink>()];
+        var checkpoints = own.Where(entry => entry.IsFolder && AliasTargetOf(entry.Path) is null);
         return [.. own, .. checkpoints.SelectMany(folder => EntriesOf(folder.Path))];
     }
 
@@ -33,19 +36,35 @@ sealed partial class BackupListing(string directory, TimeProvider clock)
     /// <summary>Call this after changing a folder. On an object store, a folder's time may never change.</summary>
     public void Forget(string folder) => folders.Remove(Path.GetFileName(folder));
 
+    /// <returns>The name of the checkpoint of this directory that a link such as <c>latest</c> leads to; otherwise null.</returns>
+    public string? AliasTargetOf(string folder)
+    {
+        if (NextOf(folder) is not { } next || RealPath.Of(folder) is not { } last)
+        {
+            return null;
+        }
+        if (IsEntry(last))
+        {
+            return Path.GetFileName(last);
+        }
+        // The checkpoint may itself be a link to another drive.
+        return IsEntry(next) ? Path.GetFileName(next) : null;
+    }
+
     static FileSystemEnumerable<(string Path, bool IsFolder)> Open(string folder, EnumerationOptions options) =>
         new(folder, (ref entry) => (entry.ToSpecifiedFullPath(), entry.IsDirectory), options);
 
     static List<(string Path, bool IsFolder)> List(string folder) => [.. Open(folder, everything)];
 
-    /// <summary>Whether a folder is a link, such as <c>latest</c>, to a checkpoint that is listed under its own name.</summary>
-    bool IsAlias(string folder) => new DirectoryInfo(folder).LinkTarget is not null
-        && RealPath.Of(folder) is { } target && Path.GetDirectoryName(target) == RealPath.Of(directory);
+    /// <returns>Null if the path is no link.</returns>
+    static string? NextOf(string path) => new FileInfo(path) is { LinkTarget: { } target } link
+        ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(target, RealPath.Of(link.DirectoryName!) ?? link.DirectoryName!)) : null;
+
+    bool IsEntry(string path) => RealPath.Of(Path.GetDirectoryName(path) ?? path) == RealPath.Of(directory);
 
     /// <summary>A link within the directory does not count, because pruning leaves one such as <c>latest</c> behind.</summary>
-    bool LeadsNowhere(string path) => new FileInfo(path).LinkTarget is not null
-        && File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: false) is { Exists: false } to
-        && RealPath.Of(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(to.FullName))!) != RealPath.Of(directory);
+    BrokenLink? AsBrokenLink(string path) => NextOf(path) is { } target && RealPath.Of(path) is null && !IsEntry(target)
+        ? new(path, target, File.GetLastWriteTimeUtc(path)) : null;
 
     [GeneratedRegex(@"^([@#$].*|lost\+found|System Volume Information|\.(locks|snapshots?|zfs|Trash.*))$")]
     private static partial Regex SystemFolder();

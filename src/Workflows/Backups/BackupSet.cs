@@ -4,12 +4,13 @@ namespace OvirtSpm.Workflows.Backups;
 static class BackupSet
 {
     /// <summary>Opens a chain for an import, which must call <see cref="IImageFile.VerifyAsync"/> after its last read.</summary>
+    /// <param name="areNamed">The user has named the places, so a file among them may be any link.</param>
     /// <inheritdoc cref="FindAsync"/>
     public static async Task<(LayeredDisk Content, StoredBackup Newest)> OpenAsync(
-        IReadOnlyList<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+        IReadOnlyList<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop, bool areNamed = false)
     {
         // A full backup is read from start to end, so it can be hashed in the same pass.
-        if (Find(places, disk) is [var (file, manifest)] && await TryOpenAsync([file], open) is { } full)
+        if (Find(places, disk, areNamed) is [var (file, manifest)] && await TryOpenAsync([file], open) is { } full)
         {
             if (full.SizeBytes == manifest.SizeBytes)
             {
@@ -18,7 +19,7 @@ static class BackupSet
             }
             full.Dispose();
         }
-        var set = await FindAsync(places, disk, open, stop);
+        var set = await FindAsync(places, disk, open, stop, areNamed);
         return (await LayeredDisk.OpenAsync(set.Select(one => one.File), open), new(set[^1].File, set[^1].Manifest));
     }
 
@@ -38,9 +39,9 @@ static class BackupSet
     /// <param name="places">Directories or files, the full backup first.</param>
     /// <param name="disk">The disk's alias or image UUID, needed if the first directory contains several disks.</param>
     public static async Task<IReadOnlyList<(string File, BackupManifest Manifest)>> FindAsync(
-        IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop)
+        IEnumerable<string> places, string? disk, Func<string, IImageFile> open, CancellationToken stop, bool areNamed = false)
     {
-        var set = Find(places, disk);
+        var set = Find(places, disk, areNamed);
         foreach (var (file, manifest) in set)
         {
             using var content = open(file);
@@ -55,13 +56,13 @@ static class BackupSet
     static Refusal Mismatch(string file) =>
         Refusal.Damaged($"{file} has changed since the backup was written: checksum mismatch. Nothing was restored.");
 
-    static List<(string File, BackupManifest Manifest)> Find(IEnumerable<string> places, string? disk)
+    static List<(string File, BackupManifest Manifest)> Find(IEnumerable<string> places, string? disk, bool areNamed)
     {
         List<(string File, BackupManifest Manifest)> set = [];
         foreach (var place in places)
         {
             var before = set.Count > 0 ? set[^1].Manifest : null;
-            var next = Choose(place, one => before is not null ? one.Image == before.Image
+            var next = Choose(place, areNamed, one => before is not null ? one.Image == before.Image
                 : disk is null || one.Alias == disk || BackupCatalog.IsImage(disk, one.Image));
             if (next.Manifest.Base != before?.Id)
             {
@@ -87,6 +88,11 @@ static class BackupSet
         }
         var ofDisk = catalog.Named(disk).Union(await origins.NamedInOtherPoolAsync(catalog, disk)).ToList();
         var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
+        if (found is [] && checkpoint is not null)
+        {
+            var folder = catalog.FolderNameOf(checkpoint);
+            found = ofDisk.FindAll(one => Path.GetFileName(one.Folder) == folder);
+        }
         if (found.DistinctBy(one => ($"{one.Disk}", one.Disk.Branch ?? one.Disk.Image)).ToList() is { Count: > 1 } disks)
         {
             var names = disks.Select(one => $"'{one.Disk}' ({one.Disk.Branch ?? one.Disk.Image}, last in '{one.Manifest.Checkpoint}')");
@@ -100,6 +106,7 @@ static class BackupSet
         wanted = catalog.WithId(wanted.Manifest.Image, wanted.Manifest.Id).Prepend(wanted).MaxBy(one => catalog.ProblemOf(one) is null)!;
         if (checkpoint is null)
         {
+            catalog.RefuseHiddenSuccessors(wanted.Manifest);
             await origins.RequireOneAsync($"'{wanted.Disk}'", found.ConvertAll(BackupOrigins.Checkpoint.Of));
         }
         if (found.Find(one => BackupOrder.MayBeNewer(one, wanted, now)) is { } rival && checkpoint is null)
@@ -120,11 +127,27 @@ static class BackupSet
         return catalog.ChainOf(wanted).ConvertAll(link => link.File);
     }
 
-    static (string File, BackupManifest Manifest) Choose(string place, Func<BackupManifest, bool> matches)
+    static IEnumerable<(string File, string Manifest)> FilesAt(string place, bool isNamed)
     {
-        var files = Directory.Exists(place) ? BackupManifest.FilesIn(place, "*.qcow2") : [Path.ChangeExtension(place, ".qcow2")];
-        var found = files.Where(file => PlainFile.Exists(BackupManifest.PathOf(file)))
-            .Select(file => (File: file, Manifest: BackupManifest.Read(BackupManifest.PathOf(file)))).ToList();
+        static string Followed(string path) => new FileInfo(path).LinkTarget is null ? path : RealPath.Of(path) ?? path;
+
+        if (Directory.Exists(place))
+        {
+            return BackupManifest.FilesIn(place, "*.qcow2").Select(one => (one, BackupManifest.PathOf(one)));
+        }
+        var (file, manifest) = (Path.ChangeExtension(place, ".qcow2"), BackupManifest.PathOf(place));
+        if (!isNamed || place == "")
+        {
+            return [(file, manifest)];
+        }
+        // The manifest is beside the link, or else beside its target.
+        return [(Followed(file), PlainFile.Exists(manifest) ? Followed(manifest) : BackupManifest.PathOf(Followed(file)))];
+    }
+
+    static (string File, BackupManifest Manifest) Choose(string place, bool isNamed, Func<BackupManifest, bool> matches)
+    {
+        var found = FilesAt(place, isNamed).Where(one => PlainFile.Exists(one.Manifest))
+            .Select(one => (one.File, Manifest: BackupManifest.Read(one.Manifest))).ToList();
         var names = string.Join(", ", found.Select(one => $"'{one.Manifest.Alias ?? one.Manifest.Image}'").Order(StringComparer.Ordinal));
         return found.FindAll(one => matches(one.Manifest)) switch
         {

@@ -66,7 +66,7 @@ static class GuestArchives
     {
         try
         {
-            BackupCatalog.RefuseLinkedFolder(directory, file);
+            BackupCatalog.RequireTrustedFolder(directory, file);
             using var tar = PlainFile.OpenRead(file);
             return GuestArchive.Read(tar, file);
         }
@@ -81,7 +81,7 @@ static class GuestArchives
     {
         try
         {
-            BackupCatalog.RefuseLinkedFolder(directory, file);
+            BackupCatalog.RequireTrustedFolder(directory, file);
             using var tar = PlainFile.OpenRead(file);
             return StoredArchive.Read(tar, file);
         }
@@ -150,7 +150,8 @@ static class GuestArchives
         BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins)
     {
         var own = FilesOf(catalog, guest);
-        var found = own.Where(file => checkpoint is null || CheckpointOf(file) == checkpoint).Select(file => Open(catalog, file)).ToList();
+        var folder = checkpoint is null ? null : catalog.FolderNameOf(checkpoint);
+        var found = own.Where(file => folder is null || CheckpointOf(file) == folder).Select(file => Open(catalog, file)).ToList();
         if (found is [])
         {
             throw NotFound(catalog, guest, checkpoint, own);
@@ -199,7 +200,7 @@ static class GuestArchives
     {
         try
         {
-            var archive = Read(catalog.Location, file);
+            var archive = Read(catalog.RootOf(file), file);
             return (new StoredArchive(file, archive.Definition.Name, archive.Definition.Uuid, archive.Disks), archive);
         }
         catch (Refusal damaged)

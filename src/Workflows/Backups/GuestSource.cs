@@ -20,19 +20,25 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(place == "" ? "." : place));
         var isCheckpoint = Guid.TryParse(guest, out _) && Directory.Exists(path)
             ? BackupManifest.FilesIn(path, $"*{GuestArchives.Suffix}").Any() : File.Exists(GuestArchives.PathOf(path, guest));
+        var namedFolder = isCheckpoint ? path : null;
         if (isCheckpoint && Path.GetDirectoryName(path) is { } parent)
         {
             // The increments in a checkpoint's folder depend on its siblings.
             (path, checkpoint) = (parent, checkpoint ?? Path.GetFileName(path));
         }
-        var catalog = new BackupCatalog(path, PlainFile.OpenImage);
+        var catalog = new BackupCatalog(path, PlainFile.OpenImage, namedFolder: namedFolder);
         if (checkpoint is null)
         {
             catalog.RefuseDeniedFolders();
+            catalog.BrokenLinks.ForEach(link => context.Warn(link.Description));
         }
         async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
 
         var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync));
+        if (checkpoint is null && stored.BackupsIn(catalog).MaxBy(one => one.Manifest.Taken) is { } newest)
+        {
+            catalog.RefuseHiddenSuccessors(newest.Manifest);
+        }
         var doubts = DoubtfulBackup.In(stored, archive.Definition, catalog);
         var domains = doubts is [] ? [] : await RestoreTarget.AnsweringAsync(context, await ReadChosenAsync());
         // A refusal names the newest backup. Warnings end with it, because their commands are run in order.

@@ -15,6 +15,9 @@ enum KeepReason
     /// <summary>Only the numbers of an earlier release rank it as older, and its date contradicts them.</summary>
     MayBeNewer,
 
+    /// <summary>One of its folders is a link.</summary>
+    Linked,
+
     ManualArchive,
     RecentArchive,
 
@@ -56,6 +59,7 @@ sealed record RetentionPlan(
         Spare(catalog.All.Except(series), KeepReason.BaseOfManual);
         Spare(series.Where(catalog.MayBeBaseOfUnreadable), KeepReason.BaseOfManual);
         Spare(series.Where(one => recent.Exists(newer => BackupOrder.MayBeNewer(one, newer, now))), KeepReason.MayBeNewer);
+        Spare(series.Where(one => one.IsInLinkedFolder), KeepReason.Linked);
 
         // H14: a guest's archive may refer to older backups than the disk's own newest ones.
         var automatic = archives.Where(archive => archive.IsAutomatic(catalog)).ToList();

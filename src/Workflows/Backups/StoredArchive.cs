@@ -47,11 +47,11 @@ sealed record StoredArchive(string File, string Name, Guid Uuid, IReadOnlyList<A
     /// <summary>The backups that exist.</summary>
     public List<StoredBackup> BackupsIn(BackupCatalog catalog) => [.. Disks.Select(disk => BackupOf(disk, catalog)).OfType<StoredBackup>()];
 
-    /// <summary>Whether it was written with automatic backups. No other archive is pruned.</summary>
+    /// <summary>Whether it was written with automatic backups, and its folder is no link. No other archive is pruned.</summary>
     public bool IsAutomatic(BackupCatalog catalog)
     {
         var own = BackupsIn(catalog).FindAll(backup => backup.Folder == Folder);
-        return own is not [] && own.TrueForAll(backup => backup.IsAutomatic);
+        return own is not [] && own.TrueForAll(backup => backup.IsAutomatic && !backup.IsInLinkedFolder);
     }
 
     /// <returns>The time of its newest backup; null if none exists.</returns>

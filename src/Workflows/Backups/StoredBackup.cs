@@ -12,6 +12,9 @@ sealed record StoredBackup(string File, BackupManifest Manifest)
 
     public string Folder => Path.GetDirectoryName(File)!;
 
+    /// <summary>Its checkpoint's folder is a link, through which nothing is deleted.</summary>
+    public bool IsInLinkedFolder { get; init; }
+
     /// <summary>Written by <c>--auto</c>, and not in a folder that the user has renamed or copied. No other backup is pruned.</summary>
     public bool IsAutomatic => Manifest.Number is not null && Path.GetFileName(Folder) == Manifest.Checkpoint;
 

@@ -102,7 +102,7 @@ public sealed class BackupEntryTests : IDisposable
     }
 
     [Fact]
-    public async Task Links_and_special_files_are_reported_and_never_read()
+    public async Task Special_files_and_links_that_others_may_have_placed_are_reported_and_never_read()
     {
         Write($"{root}/outside");
         foreach (var checkpoint in new[] { "manifest", "data", "fifo" })
@@ -114,6 +114,7 @@ public sealed class BackupEntryTests : IDisposable
         File.CreateSymbolicLink($"{Backups}/data/{Name}.qcow2", $"{root}/outside/{Name}.qcow2");
         Directory.CreateSymbolicLink($"{Backups}/folder", $"{root}/outside");
         await HostTool.RunAsync("coreutils", "mkfifo", $"{Backups}/fifo/{Name}.json");
+        Tool.Run("chmod", "g+w", Backups, $"{Backups}/manifest", $"{Backups}/data");
 
         var catalog = await Task.Run(Catalog).WaitAsync(Hang.Limit, TestContext.Current.CancellationToken);
         Assert.Contains("symbolic link", catalog.ProblemOf(Assert.Single(catalog.All)), StringComparison.Ordinal);
