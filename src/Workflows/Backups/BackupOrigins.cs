@@ -3,7 +3,8 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary>Decides, by the domains that backups were taken in, whether the newest one can be restored without asking.</summary>
 /// <remarks>
 /// A disk or guest that is restored in a second pool keeps its id, because the original may be lost. If the original lives on, both may
-/// write to one backup directory. Nothing tells that apart from a move between pools, so the user has to choose.
+/// write to one backup directory. The user has to choose unless the newest backup is from this pool, and the other domain has
+/// not taken turns with it.
 /// </remarks>
 /// <param name="readAttached">Returns the UUIDs of the host's domains.</param>
 sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
@@ -11,9 +12,14 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
     /// <summary>A domain that has written no backup of a disk for this long is assumed not to have it any more.</summary>
     public static readonly TimeSpan DomainTurn = TimeSpan.FromDays(8);
 
+    public Action<string>? Note { get; init; }
+
     /// <param name="readChosen">Returns the domain that the user has named, or null.</param>
     public static BackupOrigins Of(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen) => new(async () =>
-        [.. (await RestoreTarget.AnsweringAsync(context, await readChosen())).Select(target => target.Domain.Domain)]);
+        [.. (await RestoreTarget.AnsweringAsync(context, await readChosen())).Select(target => target.Domain.Domain)])
+    {
+        Note = context.Note,
+    };
 
     /// <summary>A copy in another pool may have renamed a series, while the original still has this name.</summary>
     /// <returns>The backups that were taken under this name, unless the disk has merely moved since.</returns>
@@ -51,11 +57,21 @@ sealed class BackupOrigins(Func<Task<HashSet<string>>> readAttached)
             + $"{(IsHere(one) ? "attached here" : "not attached here")})";
 
         var candidates = rivals.Where(one => IsHere(one) ? !IsHere(newest) : IsRecent(one)).DistinctBy(one => one.Domains.First()).ToList();
-        if (candidates is not [])
+        if (candidates is [])
+        {
+            return;
+        }
+        // A domain that the disk has left wrote its backups in one stretch. A copy in another pool goes on writing.
+        bool Alternates(Checkpoint rival) => newestFirst.SkipWhile(one => one != rival).SkipWhile(one => !IsHere(one))
+            .Any(one => !IsHere(one) && one.Domains.Intersect(rival.Domains).Any());
+
+        if (!IsHere(newest) || candidates.Exists(Alternates))
         {
             throw Refusal.Conflict($"{what} was backed up in several storage domains, so it has either moved or has a copy in another "
                 + $"pool. Select a backup with {string.Join(" or ", candidates.Prepend(newest).Select(Describe))}.");
         }
+        Note?.Invoke($"{what} has moved, so its newest backup is used. The last one from before is "
+            + string.Join(" or ", candidates.Select(Describe)));
     }
 
     /// <param name="Backups">The backup of each disk. Those of earlier releases name no domain.</param>

@@ -11,7 +11,7 @@ public sealed class BackupOriginsTests
     [Theory]
     [InlineData("old", 1, "old", true)]
     [InlineData("old", 90, "old", true)]
-    [InlineData("old", 1, "new", true)]
+    [InlineData("old", 1, "new", false)]
     [InlineData("old", 1, "third", true)]
     [InlineData("old", 9, "new", false)]
     [InlineData("old", 9, "third", false)]
@@ -31,6 +31,42 @@ public sealed class BackupOriginsTests
 
         Assert.Equal(needsChoice, failure is not null);
         Assert.True(failure is null || failure.Message.Contains("--checkpoint tue") && failure.Message.Contains("--checkpoint mon"));
+    }
+
+    /// <param name="domains">The domain of each hour's backup, the oldest first. Only 'main' is attached.</param>
+    [Theory]
+    [InlineData("old old main main", false)]
+    [InlineData("older old main", false)]
+    [InlineData("main spare spare main", false)]
+    [InlineData("far main far main", true)]
+    [InlineData("far main far old main", true)]
+    [InlineData("old main far", true)]
+    public async Task A_moved_disk_needs_no_choice_unless_another_domain_takes_turns_or_wrote_last(string domains, bool needsChoice)
+    {
+        var backups = domains.Split(' ').Select((domain, hour) => Manifest(Disk(1, "db"), $"{hour}", -hour) with { Domain = domain });
+        var catalog = new BackupCatalog(backups.Select(Stored));
+
+        var failure = await Record.ExceptionAsync(() =>
+            Attached("main").RequireOneAsync("'db'", [.. catalog.All.Select(BackupOrigins.Checkpoint.Of)]));
+
+        Assert.Equal(needsChoice, failure is Refusal);
+    }
+
+    [Fact]
+    public async Task A_guest_whose_former_domain_was_detached_gets_its_newest_backup_with_a_note()
+    {
+        await using var world = await BackupWorld.StartAsync();
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        AttributeToAnotherPool(world, "mon");
+        await world.WriteAsync(guest);
+        await world.BackUpAsync(world.Nightly("tue"));
+        await world.WriteAsync(guest);
+
+        await world.RollBackAsync("vm");
+
+        await world.AssertReadsAsync("vm", 2, 2);
+        Assert.Contains(world.Notes, note => note.Contains("has moved") && note.Contains("--checkpoint mon"));
     }
 
     [Fact]
