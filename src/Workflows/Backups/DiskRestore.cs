@@ -29,6 +29,12 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
             responding.RemoveAll(other => other.Domain.Domain == target.Domain.Domain);
             plan = RestorePlan.For(backup, alias, inPlace, target, responding, silent);
         }
+        var isForeign = backup.Domain is not null && responding.Append(target).All(one => one.Domain.Domain != backup.Domain);
+        if (inPlace && isForeign && plan is not RestorePlan.Replace)
+        {
+            context.Warn($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and its domain {backup.Domain} is not "
+                + "attached, so it is restored as without --in-place. If that domain still exists, its disk stays as it is");
+        }
         return await ExecuteAsync(plan, target);
     }
 

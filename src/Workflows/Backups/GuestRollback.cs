@@ -20,9 +20,12 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
     {
         var silent = await ReadDomainsAsync(url);
         await using var node = context.Connect(domains[0].Url!);
-        var guest = (await node.StepAsync(new(DefinitionAction.Find, uuid))).Guest
-            ?? throw Refusal.NotFound($"the pool has no guest '{name}' with UUID {uuid}. If libvirt has it, run "
-                + $"'spm guest register {Shell.Word(name)}' first; otherwise omit --in-place.");
+        if ((await node.StepAsync(new(DefinitionAction.Find, uuid))).Guest is not { } guest)
+        {
+            await RequireLostAsync(node, silent);
+            context.Warn($"the pool has neither guest '{name}' nor its disks, so it is restored as without --in-place");
+            return await new GuestRestore(context, source, copyName: null).RunAsync(url);
+        }
         if (guest.Name != name)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was named '{name}' in that backup. Give it that name again first, or restore a "
@@ -55,6 +58,27 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         await source.DefineAsync(node, guest);
         return guest with { Kept = [.. kept.Concat(guest.Kept ?? []).Distinct()] };
+    }
+
+    /// <exception cref="Refusal">The guest may still exist without a record here, or another guest has its name.</exception>
+    async Task RequireLostAsync(NodeClient node, string? silent)
+    {
+        var absence = $"the pool has no guest '{name}' with UUID {uuid}";
+        if (silent is not null)
+        {
+            throw Refusal.NotFound($"{absence}, but domain '{silent}' does not respond. If it is lost, detach it or omit --in-place.");
+        }
+        if ((await node.StepAsync(new(DefinitionAction.Find, name))).Guest is not null)
+        {
+            throw Refusal.NotFound($"{absence}, and another guest has that name. Restore a copy with --name.");
+        }
+        var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
+        var writable = PortableXml.WritableDisks(archive.Definition);
+        if (writable.Any(disk => tops.Exists(top => GuestArchives.HasIdentity(disk, top.Image, top.Disk))))
+        {
+            throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Word(name)}' first; otherwise omit "
+                + "--in-place.");
+        }
     }
 
     /// <returns>The name of a domain that does not respond.</returns>

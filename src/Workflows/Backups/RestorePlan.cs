@@ -47,11 +47,6 @@ abstract record RestorePlan
         }
         // The original may live on in another pool, and two disks with one id would share their backups.
         var isForeign = backup.Domain is not null && !others.Append(chosen).Any(one => one?.Domain.Domain == backup.Domain);
-        if (isForeign && inPlace)
-        {
-            throw Refusal.NotFound($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and its domain {backup.Domain} is "
-                + "not attached. Run the command on a host of that domain, or omit --in-place if the domain is lost.");
-        }
         if (isForeign && alias is not null && alias != backup.Alias)
         {
             obstacle ??= "it has another name, and the original's domain is not attached";

@@ -188,6 +188,20 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task In_place_restores_a_lost_guest_as_without_the_option_unless_another_has_its_name()
+    {
+        await world.DeleteAsync(guest);
+        world.Guests.Add(new ModelGuest("vm", Guid.NewGuid()));
+        Assert.Contains("another guest has that name", (await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"))).Message);
+        world.Guests.Clear();
+
+        await world.RollBackAsync("vm");
+
+        await world.AssertReadsAsync("vm", 1, 1, 1);
+        Assert.Contains(world.Notes, note => note.Contains("as without --in-place"));
+    }
+
+    [Fact]
     public async Task In_place_refuses_a_disk_that_a_guest_on_another_host_uses()
     {
         await using var elsewhere = await BackupWorld.StartAsync();

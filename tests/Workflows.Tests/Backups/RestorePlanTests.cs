@@ -35,7 +35,9 @@ public sealed class RestorePlanTests
     [InlineData("gone", null, false, "recreate as db")]
     [InlineData("gone", "db", false, "recreate as db")]
     [InlineData("gone", "trial", false, "new disk")]
-    [InlineData("gone", null, true, "NotFound")]
+    [InlineData("gone", null, true, "recreate as db")]
+    [InlineData("gone", "trial", true, "new disk")]
+    [InlineData("name taken", null, true, "Conflict")]
     [InlineData("name taken", "shop", false, "new disk")]
     [InlineData("exists", null, true, "replace")]
     public void A_copy_from_another_pool_does_not_get_the_id_of_its_original(string state, string? alias, bool inPlace, string expected) =>
