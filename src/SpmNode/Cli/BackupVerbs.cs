@@ -237,7 +237,9 @@ static class BackupVerbs
                 }
                 areNamed = false;
                 var origins = BackupOrigins.Of(context, ReadChosenAsync);
-                (places, which) = ([.. await BackupSet.ChainInAsync(catalog, which, moment, origins, DateTimeOffset.UtcNow)], null);
+                var namesakes = new Namesakes(context, ReadChosenAsync, parsed.GetValue(inPlace));
+                places = [.. await BackupSet.ChainInAsync(catalog, which, moment, origins, DateTimeOffset.UtcNow, namesakes)];
+                which = null;
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));
             }
             else if (moment is not null)

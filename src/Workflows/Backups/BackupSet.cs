@@ -78,7 +78,7 @@ static class BackupSet
     /// <summary>The files that make up one checkpoint in a backup directory, the full backup first.</summary>
     /// <param name="checkpoint">The checkpoint's name, or null for the newest.</param>
     public static async Task<List<string>> ChainInAsync(
-        BackupCatalog catalog, string? disk, string? checkpoint, BackupOrigins origins, DateTimeOffset now)
+        BackupCatalog catalog, string? disk, string? checkpoint, BackupOrigins origins, DateTimeOffset now, Namesakes? namesakes = null)
     {
         var directory = catalog.Location;
         var advice = $"'spm backup list {Shell.Word(directory)}' shows the backups.";
@@ -92,6 +92,12 @@ static class BackupSet
         {
             var folder = catalog.FolderNameOf(checkpoint);
             found = ofDisk.FindAll(one => Path.GetFileName(one.Folder) == folder);
+        }
+        var name = disk ?? SharedAliasOf(found);
+        var isReused = found.Where(one => one.Manifest.Alias == name).DistinctBy(one => one.Disk.Branch ?? one.Disk.Image).Count() > 1;
+        if (namesakes is not null && name is not null && isReused)
+        {
+            found = await namesakes.NarrowAsync(name, found);
         }
         if (found.DistinctBy(one => ($"{one.Disk}", one.Disk.Branch ?? one.Disk.Image)).ToList() is { Count: > 1 } disks)
         {
@@ -126,6 +132,9 @@ static class BackupSet
         }
         return catalog.ChainOf(wanted).ConvertAll(link => link.File);
     }
+
+    static string? SharedAliasOf(List<StoredBackup> backups) =>
+        backups.Select(one => one.Disk.Alias).Distinct().ToList() is [var only] ? only : null;
 
     static IEnumerable<(string File, string Manifest)> FilesAt(string place, bool isNamed)
     {

@@ -147,7 +147,7 @@ static class GuestArchives
     /// <param name="checkpoint">Null for the newest.</param>
     /// <exception cref="Refusal">There is none, or the one that may be the newest is damaged.</exception>
     public static async Task<(StoredArchive Stored, GuestArchive Archive)> FindAsync(
-        BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins)
+        BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins, Namesakes? namesakes = null)
     {
         var own = FilesOf(catalog, guest);
         var folder = checkpoint is null ? null : catalog.FolderNameOf(checkpoint);
@@ -157,6 +157,10 @@ static class GuestArchives
             throw NotFound(catalog, guest, checkpoint, own);
         }
         var ordered = NewestFirst(found.Select(one => one.Stored), catalog).ToList();
+        if (namesakes is not null && ordered.DistinctBy(one => one.Uuid).Count() > 1)
+        {
+            ordered = await namesakes.NarrowAsync(guest, ordered, catalog);
+        }
         // Two hosts may each back up a guest of that name, into checkpoints of their own.
         var guests = ordered.DistinctBy(one => one.Uuid).ToList();
         if (guests.Count > 1)

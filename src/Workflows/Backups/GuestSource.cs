@@ -34,7 +34,8 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         }
         async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
 
-        var (stored, archive) = await GuestArchives.FindAsync(catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync));
+        var (stored, archive) = await GuestArchives.FindAsync(
+            catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync), new Namesakes(context, ReadChosenAsync));
         if (checkpoint is null && stored.BackupsIn(catalog).MaxBy(one => one.Manifest.Taken) is { } newest)
         {
             catalog.RefuseHiddenSuccessors(newest.Manifest);

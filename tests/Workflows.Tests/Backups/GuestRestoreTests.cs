@@ -175,19 +175,6 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_name_that_two_guests_have_in_different_checkpoints_is_refused()
-    {
-        world.Guests[0] = new ModelGuest("former", guest.Uuid);
-        var namesake = await world.AddGuestAsync("other", 0);
-        world.Guests[1] = new ModelGuest("vm", namesake.Uuid) { Disks = { ["vda"] = namesake.Disks["vda"] } };
-        await world.BackUpAsync(world.Manual("tue", "vm"));
-
-        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
-
-        Assert.Contains($"{namesake.Uuid} (last in checkpoint 'tue'), {guest.Uuid}", refused.Message);
-    }
-
-    [Fact]
     public async Task In_place_restores_a_lost_guest_as_without_the_option_unless_another_has_its_name()
     {
         await world.DeleteAsync(guest);
