@@ -5,6 +5,9 @@ sealed class UniqueNames(IAdmittedPool pool)
 {
     public const string InUse = "ALIAS_IN_USE";
 
+    public const string Advice =
+        "Choose another name. Only 'spm volume create', 'spm volume import' and 'spm volume rename' allow a duplicate.";
+
     readonly List<(string Alias, Guid Volume)> running = [];
 
     /// <param name="target">The volume that the request acts on.</param>
@@ -27,7 +30,7 @@ sealed class UniqueNames(IAdmittedPool pool)
     }
 
     static Refusal Refuse(string alias, string owner) =>
-        Refusal.Conflict($"the alias '{alias}' is in use by {owner}. Choose another alias.").Because(InUse);
+        Refusal.Conflict($"the alias '{alias}' is in use by {owner}. {Advice}").Because(InUse);
 
     async Task<T> ClaimAsync<T>(string alias, Guid uuid, bool isChecked, Func<Task<T>> act)
     {

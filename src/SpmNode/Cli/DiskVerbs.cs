@@ -28,10 +28,11 @@ static class DiskVerbs
     {
         var source = new Argument<string>("disk") { Description = "the disk to copy, or DISK@SNAPSHOT" };
         return Define(new("clone", "Create an independent copy of a disk, running or not, or of a snapshot.") { source, name },
-            (parsed, call) =>
+            async (parsed, call) =>
             {
                 var (original, snapshot) = Split(parsed.GetValue(source)!);
-                return call.ChangeAsync("cloning", new CloneDiskRequest(parsed.GetValue(name)!, snapshot) { Disk = original }, Created);
+                await NamesOnHost.RefuseTakenAsync(parsed.GetValue(name)!.Trim());
+                await call.ChangeAsync("cloning", new CloneDiskRequest(parsed.GetValue(name)!, snapshot) { Disk = original }, Created);
             }).In(parsed => new DomainScope.OfVolumes([Split(parsed.GetValue(source)!).Disk]));
     }
 
@@ -109,6 +110,7 @@ static class DiskVerbs
     {
         var top = await call.FindAsync(parsed.GetValue(disk)!);
         var wanted = await call.ReadAsync(disks => disks.CheckNameAsync(parsed.GetValue(name), top.Volume));
+        await NamesOnHost.RefuseTakenAsync(wanted, top.Volume);
         var renamed = await call.AskAsync(new VolumeChange.Rename(wanted, Unique: true) { Volume = top.Volume });
         call.Print(renamed, $"renamed the disk to '{wanted}'");
     }).In(DomainScope.Of(disk));

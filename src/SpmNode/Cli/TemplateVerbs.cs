@@ -156,9 +156,10 @@ static class TemplateVerbs
         }
         var (place, node) = CommonOptions.Target(parsed, lun, url);
         await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
-        var elsewhere = (await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), node)).SelectMany(other => other.Volumes);
-        var volumes = elsewhere.Concat(await pool.AskAsync(new ListVolumesRequest()));
-        DiskCatalog.RefuseTakenName(name, asked.Template, volumes.Where(volume => volume.Role != "template"));
+        var disks = (await pool.AskAsync(new ListVolumesRequest())).Where(volume => volume.Role != "template");
+        DiskCatalog.RefuseTakenName(name, asked.Template, disks,
+            advice: "Choose another name. For a duplicate, use 'spm volume import' and then 'spm volume template' with the new UUID.");
+        await NamesOnHost.RefuseTakenAsync(name, asked.Template, isTemplate: true);
     }
 
     static IStoragePool Open((string? Lun, string? Url) target) => target.Lun is null ? TokenClient.OfUser(target.Url!)

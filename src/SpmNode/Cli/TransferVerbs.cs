@@ -51,7 +51,7 @@ static class TransferVerbs
             if (request.Alias is { } name && Synonyms.OriginalOf(parsed.CommandResult.Command) is not null)
             {
                 request = request with { Unique = true };
-                await DiskCatalog.RefuseNameOnHostAsync(CommandContext.Create(), name, request.Volume, node);
+                await NamesOnHost.RefuseTakenAsync(name, request.Volume);
             }
             var context = CommandContext.Create(parsed.GetValue(json), stop);
             DiskCatalog.WarnOfSnapshotName(context, request.Alias);

@@ -43,7 +43,7 @@ abstract record RestorePlan
         }
         if (alias is not null)
         {
-            DiskCatalog.RefuseTakenName(alias, null, volumes);
+            DiskCatalog.RefuseTakenName(alias, null, chosen?.Volumes ?? volumes);
         }
         // The original may live on in another pool, and two disks with one id would share their backups.
         var isForeign = backup.Domain is not null && !others.Append(chosen).Any(one => one?.Domain.Domain == backup.Domain);

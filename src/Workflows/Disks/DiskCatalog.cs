@@ -38,7 +38,6 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
             throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.");
         }
         RefuseTakenName(name, volume, await pool.AskAsync(new ListVolumesRequest()));
-        await RefuseNameOnHostAsync(context, name, volume, (pool as NodeClient)?.Address);
         return name;
     }
 
@@ -48,16 +47,6 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         if (name?.Contains('@', StringComparison.Ordinal) == true)
         {
             context.Warn($"'{name}' can be taken for a snapshot because of its '@'. 'spm volume rename' changes the name");
-        }
-    }
-
-    /// <summary>A name addresses a disk in all domains of a host, so it must be free in the others, too.</summary>
-    /// <inheritdoc cref="OtherDomainsAsync"/>
-    public static async Task RefuseNameOnHostAsync(WorkflowContext context, string name, string volume, string? url)
-    {
-        foreach (var (domain, volumes) in await OtherDomainsAsync(context, url))
-        {
-            RefuseTakenName(name, volume, volumes, $" in domain '{domain}'");
         }
     }
 
@@ -76,12 +65,13 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
     }
 
     /// <param name="volume">The volume that is to get the name.</param>
-    public static void RefuseTakenName(string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "")
+    public static void RefuseTakenName(
+        string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "", string advice = UniqueNames.Advice)
     {
         if (volumes.Any(other => other is { State: not ("initializing" or "arriving") } && other.Alias == name
             && !other.Volume.Equals(volume, StringComparison.OrdinalIgnoreCase)))
         {
-            throw Refusal.Conflict($"a disk named '{name}' already exists{where}. Choose another name.").Because(UniqueNames.InUse);
+            throw Refusal.Conflict($"a disk named '{name}' already exists{where}. {advice}").Because(UniqueNames.InUse);
         }
     }
 

@@ -45,11 +45,6 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             await ShortPrefixRule.CheckAsync(own, disk);
         }
-        if (request is CreateDiskRequest)
-        {
-            // The new name is looked up in the host's other domains, too.
-            context = context with { Domains = readDomains() };
-        }
         var task = DiskRunner.SequenceOf(request) is { } kind
             ? await BeginAsync(caller, own, kind, request)
             : await new DiskSteps(context, own).BeginAsync(request);

@@ -54,6 +54,10 @@ public sealed class RestorePlanTests
     }
 
     [Fact]
+    public void A_restore_into_a_named_domain_may_take_a_name_from_another_domain() =>
+        Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db), "db", false, Target(), [Target(db)], null));
+
+    [Fact]
     public void A_backup_does_not_take_the_address_of_another_volume() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Disk = db.Volume }, null, false, null, [Target(db)], null));
 

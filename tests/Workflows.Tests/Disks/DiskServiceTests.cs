@@ -35,6 +35,21 @@ public sealed class DiskServiceTests
     }
 
     [Fact]
+    public async Task A_request_needs_a_name_that_is_free_only_in_its_own_domain()
+    {
+        await using var main = await TestNode.StartAsync();
+        await using var staging = await TestNode.StartAsync();
+        await main.AddDiskAsync("db");
+        using var client = new NodeClient(staging.Url);
+        var runner = new DiskRunner(new TestCommand(main, staging).Context, client);
+
+        await runner.RunAsync(new CreateDiskRequest("db", 8 << 20));
+
+        var duplicate = await Assert.ThrowsAsync<Refusal>(() => runner.RunAsync(new CreateDiskRequest("db", 8 << 20)));
+        Assert.Contains("'spm volume create'", duplicate.Message);
+    }
+
+    [Fact]
     public async Task An_unknown_disk_is_reported_in_the_terms_of_disks()
     {
         await using var node = await TestNode.StartAsync();

@@ -1,0 +1,23 @@
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.SpmNode.Domains;
+
+/// <summary>A user who omits <c>--domain</c> addresses disks by name alone, so a new name must be free in the other domains too.</summary>
+static class NamesOnHost
+{
+    /// <param name="volume">The volume that is to get the name; null if it does not exist yet.</param>
+    /// <param name="isTemplate">Templates may share a name.</param>
+    public static async Task RefuseTakenAsync(string name, string? volume = null, bool isTemplate = false)
+    {
+        if (DomainRoute.Current is not { IsNamed: false, Chosen: { } chosen })
+        {
+            return;
+        }
+        var advice = $"Choose another name, or add --domain {Shell.Word(chosen.Name)} to use it in both domains.";
+        foreach (var (domain, volumes) in await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), chosen.Url))
+        {
+            var rivals = volumes.Where(other => !isTemplate || other.Role != "template");
+            DiskCatalog.RefuseTakenName(name, volume, rivals, $" in domain '{domain}'", advice);
+        }
+    }
+}
