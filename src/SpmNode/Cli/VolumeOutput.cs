@@ -56,7 +56,7 @@ static class VolumeOutput
         }
     }
 
-    /// <summary>Prints the result of an import or a restore in one line.</summary>
+    /// <summary>Prints the result of an import or a restore in one line. A script also gets the rows of the volume.</summary>
     /// <param name="done">The start of the sentence, such as "imported".</param>
     public static void PrintResult(string done, VolumeReply volume, bool asJson)
     {
@@ -68,6 +68,10 @@ static class VolumeOutput
         }
         var facts = volume.From is { Fetched: false } origin ? $"it is copied from {origin.Uri} when it is first needed" : sizes;
         Output.Print(asJson, volume, PlainText.Line($"{done} {name}: {facts}"));
+        if (!asJson && Console.IsOutputRedirected)
+        {
+            PrintOne(volume, asJson: false);
+        }
     }
 
     public static void PrintOne(VolumeReply volume, bool asJson)

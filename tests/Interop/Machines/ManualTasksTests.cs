@@ -35,7 +35,7 @@ public sealed class ManualTasksTests
         Assert.Equal(2, (await RunAsync($"{curl}\n{repeated}")).Split("\"state\":\"done\"").Length - 1);
 
         var imported = await RunAsync("spm disk import db.raw --format raw --name db");
-        Assert.Matches(@"^imported 'db' \(volume \S+\): 16 MiB, using .*$", imported);
+        Assert.Matches(@"^imported 'db' \(volume \S+\): 16 MiB, using .*\nvolume +\S+\n", imported);
         await RunAsync("spm backup create db --to /backup");
         await RunAsync(Assert.Single(ManualSection.Blocks("backups.md", "Restore one file")));
         Assert.Equal("the lost line", await RunAsync("cat fstab"));

@@ -20,7 +20,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         var image = pool.Cluster.Run.At("cloud.raw");
         await File.WriteAllBytesAsync(image, [.. Enumerable.Repeat((byte)7, 1 << 20)]);
         var added = await pool.SpmAsync($"template add {image} --format raw --name cloud");
-        Assert.Matches(@"^added template 'cloud' .*: 1 MiB, using .*\n$", added);
+        Assert.Matches(@"^added template 'cloud' .*: 1 MiB, using .*\nvolume +\S+\n", added);
         await pool.SpmAsync("disk snapshot web monday");
         var user = new PageUser(await chromium.OpenAsync(pool.Host.Url));
         await Expect(user.Page.Locator("tr.snapshot")).ToContainTextAsync(new Regex(@"mondaysnapshot.*\d\d:\d\d"));
