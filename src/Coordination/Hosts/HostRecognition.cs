@@ -104,6 +104,12 @@ sealed class HostRecognition(HostClaim claim)
         {
             return Relation.Own;
         }
+        // R30: a host id that was released without volumes gives a clone no disk, so a new address is no reason for doubt.
+        var isIdle = !trace.IsHeld && !trace.HasEntries;
+        if (isIdle && hasName && claim.HasStatePathOf(trace) && !claim.HasSeenTwin)
+        {
+            return Relation.Own;
+        }
         if (trace.IsConfirmedDead && !trace.HasEntries)
         {
             return hasName ? Relation.Own : Relation.Unrelated;

@@ -40,6 +40,9 @@ public sealed class HostRecognitionTests
     [InlineData("boot saved twin confirmed", "entries", 7)]
     [InlineData("saved twin", "entries", 7)]
     [InlineData("boot address", "held dead", 7)]
+    [InlineData("boot address saved", "", 7)]
+    [InlineData("boot address", "", 7)]
+    [InlineData("boot foreign owned saved", "", 7)]
     [InlineData("boot name address saved", "held dead", 0)]
     [InlineData("boot name address id8", "held entries", 8)]
     [InlineData("boot name address", "loopback", 0)]
@@ -65,7 +68,10 @@ public sealed class HostRecognitionTests
     [InlineData("boot name port random saved", "entries", Clone)]
     [InlineData("boot name foreign saved", "entries", Clone)]
     [InlineData("boot foreign saved", "entries", Clone)]
-    [InlineData("boot foreign owned saved", "", Clone)]
+    [InlineData("boot foreign owned saved", "held", Clone)]
+    [InlineData("boot address saved", "held", Clone)]
+    [InlineData("boot address path", "", Clone)]
+    [InlineData("boot address saved twin", "", Clone)]
     [InlineData("boot saved twin", "entries", Clone)]
     [InlineData("boot name address", "loopback entries", Clone)]
     [InlineData("boot name address saved", "loopback", Clone)]
@@ -130,6 +136,19 @@ public sealed class HostRecognitionTests
             var claim = ClaimOf(words);
             return new HostRecognition(claim).Decide(await HostTrace.ReadAsync(domain, claim));
         }
+    }
+
+    [Fact]
+    public async Task The_storage_shows_whether_a_host_with_a_new_address_had_stopped_cleanly()
+    {
+        var domain = await PoolDomain.OpenAsync(await TestDomain.LunAsync());
+        var member = await clock.JoinAsync(domain, Recorded);
+        var claim = ClaimOf(["boot", "address", "saved"]);
+        var running = await HostTrace.ReadAsync(domain, claim);
+        await clock.DriveAsync(member.LeaveAsync());
+
+        Assert.Throws<Refusal>(() => new HostRecognition(claim).Decide(running));
+        Assert.Equal(7, new HostRecognition(claim).Decide(await HostTrace.ReadAsync(domain, claim)).HostId);
     }
 
     [Fact]
