@@ -31,6 +31,9 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     /// <summary>Receives each guest's outcome as soon as it is known.</summary>
     public Action<EvacuatedGuest> Report { get; init; } = _ => { };
 
+    /// <summary>Whether a QEMU process runs on the machine that runs the command.</summary>
+    public Func<bool> RunsQemu { get; init; } = QemuProcesses.AnyRuns;
+
     public async Task<EvacuationResult> RunAsync(string host, string to)
     {
         await ChooseHostsAsync(host, to);
@@ -132,7 +135,16 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             return;
         }
         var (from, to) = (LibvirtOf(source), LibvirtOf(target));
-        var persistent = await from.ListAsync("--persistent");
+        string[] persistent;
+        try
+        {
+            persistent = await from.ListAsync("--persistent");
+        }
+        catch (Refusal down) when (!ShowsGuests())
+        {
+            context.Warn($"libvirt does not respond, so guests without disks in the pool may still run on '{source}': {down.Message}");
+            return;
+        }
         var autostart = await from.ListAsync("--autostart");
         foreach (var guest in await from.ListAsync("--inactive", "--with-managed-save"))
         {
@@ -155,6 +167,9 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             Add(new(guest, "left", "it was started during the evacuation."));
         }
     }
+
+    /// <summary>Guests outlive libvirtd, so its silence does not show that a host is idle.</summary>
+    bool ShowsGuests() => watched.Exists(IsOfLibvirt) || (source == here && RunsQemu());
 
     async Task CarryAutostartAsync(string guest, HostLibvirt to)
     {

@@ -48,12 +48,35 @@ public sealed class EvacuationTests
     }
 
     [Fact]
-    public async Task A_running_host_whose_libvirt_does_not_respond_is_not_reported_as_empty()
+    public async Task A_host_that_runs_QEMU_and_whose_libvirt_does_not_respond_is_not_reported_as_empty()
     {
         await using var pool = await Pool.StartAsync();
+        (pool.Libvirt.IsDown, pool.RunsQemu) = (true, true);
+
+        await Assert.ThrowsAsync<Refusal>(() => pool.EvacuateAsync());
+    }
+
+    [Fact]
+    public async Task A_host_with_a_watched_guest_whose_libvirt_does_not_respond_is_not_reported_as_empty()
+    {
+        await using var pool = await Pool.StartAsync();
+        pool.Node.Watched.Add(new GuestReply("web", $"libvirt:{Guid.NewGuid()}", "running", []));
         pool.Libvirt.IsDown = true;
 
         await Assert.ThrowsAsync<Refusal>(() => pool.EvacuateAsync());
+    }
+
+    [Theory]
+    [InlineData("host1", "host2", false)]
+    [InlineData("host2", "host1", true)]
+    public async Task An_idle_host_whose_libvirt_does_not_respond_is_evacuated_with_a_warning(string host, string to, bool runsQemuHere)
+    {
+        await using var pool = await Pool.StartAsync();
+        (pool.Libvirt.IsDown, pool.RunsQemu) = (true, runsQemuHere);
+        var command = new TestCommand();
+
+        Assert.Null((await pool.EvacuateAsync(command.Context, host, to)).Failure);
+        Assert.Contains($"may still run on '{host}'", Assert.Single(command.Notes), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -158,6 +181,8 @@ public sealed class EvacuationTests
 
         public ScriptedLibvirt Libvirt { get; } = new();
 
+        public bool RunsQemu { get; set; }
+
         public static async Task<Pool> StartAsync()
         {
             var (first, second) = (await TestNode.StartAsync(), await TestNode.StartAsync());
@@ -166,8 +191,9 @@ public sealed class EvacuationTests
             return new Pool(first, second);
         }
 
-        public Task<EvacuationResult> EvacuateAsync(WorkflowContext? context = null) =>
-            new Evacuation(context ?? new TestCommand().Context, [node.Url], Libvirt.RunAsync, "ssh").RunAsync("host1", "host2");
+        public Task<EvacuationResult> EvacuateAsync(WorkflowContext? context = null, string host = "host1", string to = "host2") =>
+            new Evacuation(context ?? new TestCommand().Context, [node.Url], Libvirt.RunAsync, "ssh") { RunsQemu = () => RunsQemu }
+                .RunAsync(host, to);
 
         public async ValueTask DisposeAsync()
         {
