@@ -8,7 +8,7 @@ static class ShortPrefixRule
         typed?.Trim() is { Length: >= VolumeReference.ShortestPrefix and <= VolumeReference.SafePrefix } word
         && word.All(char.IsAsciiHexDigit);
 
-    /// <param name="onlyReads">Only a former name is refused.</param>
+    /// <param name="onlyReads">The volume is read or copied, and does not change. Only a former name is refused.</param>
     /// <returns>A warning if the word is accepted as a short prefix; otherwise null.</returns>
     /// <exception cref="Refusal">The word is a disk's former name, or the domain refuses short prefixes.</exception>
     public static async Task<string?> CheckAsync(IStoragePool pool, string? typed, bool onlyReads = false)
@@ -19,12 +19,16 @@ static class ShortPrefixRule
         }
         var (word, rules) = (typed!.Trim(), (await pool.AskAsync(new GetDomainRequest())).Space);
         RefuseFormerName(word, rules);
-        if (onlyReads || word.Length == VolumeReference.SafePrefix)
+        if (word.Length == VolumeReference.SafePrefix)
         {
             return null;
         }
         var match = $"no volume has the alias '{word}'; it is a prefix of {volume.Volume}"
             + (volume.Alias is { } alias ? $" ('{alias}')" : "");
+        if (onlyReads)
+        {
+            return $"{match}.";
+        }
         if (rules.RefusesShortPrefixes == true)
         {
             throw Refusal.Invalid(

@@ -1,5 +1,7 @@
 using System.Reflection;
+using System.Text.Json;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Api.Http;
@@ -17,7 +19,7 @@ static class ShortPrefixGuard
             var isGet = HttpMethods.IsGet(context.Request.Method);
             try
             {
-                if (await ShortPrefixRule.CheckAsync(node, typed, onlyReads: isGet && values["disk"] is null) is not null)
+                if (await ShortPrefixRule.CheckAsync(node, typed, onlyReads: isGet || KeepsVolume(context)) is not null)
                 {
                     context.Response.Headers[WarningHeader] = $"'{typed.Trim()}' is no alias, and was taken as a UUID prefix";
                 }
@@ -28,6 +30,37 @@ static class ShortPrefixGuard
             }
         }
         await next(context);
+    }
+
+    /// <summary>Whether the request only copies the volume, opens it for reading, or releases it while no guest uses it.</summary>
+    static bool KeepsVolume(HttpContext context)
+    {
+        bool IsSet(string parameter) => bool.TryParse(context.Request.Query[parameter], out var isSet) && isSet;
+        return (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText switch
+        {
+            "/v1/disks/{disk}/clones" or "/v1/volumes/{volume}/downloads" or "/v1/templates/{template}/fetch" => true,
+            "/v1/volumes/{volume}/activate" => IsSet("readOnly"),
+            "/v1/volumes/{volume}/deactivate" => !IsSet("force"),
+            "/v1/attachments/{disk}" => HttpMethods.IsDelete(context.Request.Method) || AttachesReadOnly(context.Request),
+            _ => false,
+        };
+    }
+
+    /// <remarks><see cref="RequestCheck"/> has buffered the body.</remarks>
+    static bool AttachesReadOnly(HttpRequest request)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<AttachRequest>(request.Body, WireJson.Options)?.ReadOnly == true;
+        }
+        catch (JsonException)
+        {
+            return false;
+        }
+        finally
+        {
+            request.Body.Position = 0;
+        }
     }
 
     static bool IsAdmittedLater(HttpContext context) => context.GetEndpoint()?.Metadata.GetMetadata<MethodInfo>()?.ReturnType is { } request

@@ -159,7 +159,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     {
         foreach (var disk in asked.Disks ?? [])
         {
-            await ShortPrefixRule.CheckAsync(host.Node(), disk);
+            await ShortPrefixRule.CheckAsync(host.Node(), disk, onlyReads: asked is GuestWork.Backup);
         }
         var check = new WorkCheck(host);
         var ended = All.Where(task => task.Ended.IsCompleted).ToHashSet();

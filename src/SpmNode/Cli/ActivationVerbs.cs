@@ -56,7 +56,7 @@ static class ActivationVerbs
             var active = await node.ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive));
             return PrintReply(parsed, active, parsed.GetValue(print));
         });
-        return command.In(DomainScope.Of(reference));
+        return command.In(DomainScope.OfSource(reference, parsed => parsed.GetValue(readOnly)));
     }
 
     public static Command Check()
@@ -148,7 +148,7 @@ static class ActivationVerbs
             await LoopDisk.DetachAsync(node, parsed.GetValue(reference)!);
             VolumeOutput.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
         });
-        return command.In(DomainScope.Of(reference));
+        return command.In(DomainScope.OfSource(reference, parsed => !parsed.GetValue(force)));
     }
 
     /// <summary>

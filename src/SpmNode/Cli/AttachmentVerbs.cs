@@ -31,7 +31,7 @@ static class AttachmentVerbs
                 ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
             Output.Print(parsed.GetValue(json), attached, attached.Uri);
         });
-        return command.In(DomainScope.Of(disk));
+        return command.In(DomainScope.OfSource(disk, parsed => parsed.GetValue(readOnly)));
     }
 
     public static Command Detach()
@@ -44,7 +44,7 @@ static class AttachmentVerbs
             var detached = await node.DetachAsync(parsed.GetValue(disk)!);
             Output.Print(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
         });
-        return command.In(DomainScope.Of(disk));
+        return command.In(DomainScope.OfSource(disk));
     }
 
     public static Command Plug()
@@ -62,7 +62,7 @@ static class AttachmentVerbs
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));
         });
-        return command.In(DomainScope.Of(disk));
+        return command.In(DomainScope.OfSource(disk, parsed => parsed.GetValue(readOnly) || parsed.GetValue(cdrom)));
     }
 
     public static Command Unplug()

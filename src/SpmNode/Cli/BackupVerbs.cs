@@ -98,7 +98,11 @@ static class BackupVerbs
         });
         return command.In(parsed =>
         {
-            var needsOneDomain = parsed.GetResult(disks)?.Tokens is [_, ..] || parsed.GetValue(serve) || parsed.GetValue(on) is not null;
+            if (parsed.GetResult(disks)?.Tokens is [_, ..])
+            {
+                return DomainScope.OfSource(disks)(parsed);
+            }
+            var needsOneDomain = parsed.GetValue(serve) || parsed.GetValue(on) is not null;
             return needsOneDomain ? DomainScope.Of(disks, guest)(parsed) : DomainScope.Deferred;
         });
     }

@@ -33,7 +33,7 @@ static class DiskVerbs
                 var (original, snapshot) = Split(parsed.GetValue(source)!);
                 await NamesOnHost.RefuseTakenAsync(parsed.GetValue(name)!.Trim());
                 await call.ChangeAsync("cloning", new CloneDiskRequest(parsed.GetValue(name)!, snapshot) { Disk = original }, Created);
-            }).In(parsed => new DomainScope.OfVolumes([Split(parsed.GetValue(source)!).Disk]));
+            }).In(parsed => new DomainScope.OfVolumes([Split(parsed.GetValue(source)!).Disk]) { KeepsVolumes = true });
     }
 
     static string Created(VolumeReply top) =>
@@ -55,7 +55,8 @@ static class DiskVerbs
                 return;
             }
             DiskOutput.Print(await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(disk)!)), call.AsJson);
-        }, writes: false).In(parsed => DomainScope.Of(disk, onlyReads: parsed.GetValue(print) is null)(parsed));
+        }, writes: false).In(parsed =>
+            new DomainScope.OfVolumes([parsed.GetValue(disk)!], OnlyReads: parsed.GetValue(print) is null) { KeepsVolumes = true });
     }
 
     /// <summary>Adds a value that can be given as the last argument or as an option, and returns its reader.</summary>

@@ -187,6 +187,6 @@ static class TemplateVerbs
             await using var pool = name == "list" && place is not null ? StorageKinds.Find(place).OpenReader() : Open((place, node));
             await act(pool, parsed, stop);
         });
-        return command.In(arguments is [] ? _ => DomainScope.All : DomainScope.Of(reference));
+        return command.In(arguments is [] ? _ => DomainScope.All : DomainScope.OfSource(reference, _ => name == "fetch"));
     }
 }

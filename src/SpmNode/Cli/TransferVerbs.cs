@@ -112,7 +112,7 @@ static class TransferVerbs
                     + $"-u -b FULL.qcow2 -F qcow2 {Shell.Word(reply.File)}");
             return 0;
         });
-        return command.In(parsed => parsed.GetValue(readOnly) ? DomainScope.Storage : DomainScope.Of(reference)(parsed));
+        return command.In(parsed => parsed.GetValue(readOnly) ? DomainScope.Storage : DomainScope.OfSource(reference)(parsed));
     }
 
     static Command Measure()

@@ -124,7 +124,10 @@ static class VolumeVerbs
                     return;
                 }
                 VolumeOutput.PrintOne(await pool.AskAsync(new GetVolumeRequest(parsed.GetValue(reference)!)), parsed.GetValue(json));
-            }, print).In(parsed => new DomainScope.OfVolumes([parsed.GetValue(reference)!], OnlyReads: parsed.GetValue(print) is null));
+            }, print).In(parsed => new DomainScope.OfVolumes([parsed.GetValue(reference)!], OnlyReads: parsed.GetValue(print) is null)
+            {
+                KeepsVolumes = true,
+            });
     }
 
     static Command Resize() => Verb(

@@ -57,6 +57,10 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
         {
             await ShortPrefix.CheckAsync(command with { Parsed = routed }, named);
         }
+        if (scope is DomainScope.NewVolume created)
+        {
+            await ShortPrefix.WarnAsync(command with { Parsed = routed }, created.Source ?? created.Parent);
+        }
         return await invoke(routed);
     }
 

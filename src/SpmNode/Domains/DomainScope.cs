@@ -30,9 +30,17 @@ abstract record DomainScope
         parsed.GetResult(volumes)?.Tokens is [_, ..] typed ? new OfVolumes([.. typed.Select(token => token.Value)], onlyReads)
         : guest is not null && parsed.GetValue(guest) is { } name ? new OfGuest(name) : Home;
 
+    /// <summary>As <see cref="Of"/>, for a command that may leave its volumes as they are, such as an export.</summary>
+    public static Func<ParseResult, DomainScope> OfSource(Argument volumes, Func<ParseResult, bool>? when = null) => parsed =>
+        Of(volumes)(parsed) is OfVolumes named ? named with { KeepsVolumes = when?.Invoke(parsed) ?? true } : Home;
+
     /// <param name="OnlyReads">A domain that does not respond is ignored if another one has the volume.</param>
     /// <param name="Destination">The name or location of the domain that the volumes move to.</param>
-    public sealed record OfVolumes(IReadOnlyList<string> Volumes, bool OnlyReads = false, string? Destination = null) : DomainScope;
+    public sealed record OfVolumes(IReadOnlyList<string> Volumes, bool OnlyReads = false, string? Destination = null) : DomainScope
+    {
+        /// <summary>The command changes none of the volumes, so a short prefix needs only a warning.</summary>
+        public bool KeepsVolumes { get; init; }
+    }
 
     public sealed record OfGuest(string Guest) : DomainScope;
 

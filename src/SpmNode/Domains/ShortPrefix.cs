@@ -16,7 +16,7 @@ static class ShortPrefix
     {
         foreach (var typed in scope.Volumes.Where(ShortPrefixRule.MayBePrefix))
         {
-            if (await FindWarningAsync(command, typed.Trim(), scope.OnlyReads) is not { } warning)
+            if (await FindWarningAsync(command, typed.Trim(), scope.OnlyReads || scope.KeepsVolumes) is not { } warning || scope.OnlyReads)
             {
                 continue;
             }
@@ -26,6 +26,26 @@ static class ShortPrefix
             {
                 throw Refusal.Conflict("nothing was changed.");
             }
+        }
+    }
+
+    /// <summary>Warns of a prefix in the source of a new volume. The SPM decides whether it is accepted.</summary>
+    public static async Task WarnAsync(TypedCommand command, string? source)
+    {
+        if (!ShortPrefixRule.MayBePrefix(source))
+        {
+            return;
+        }
+        try
+        {
+            if (await FindWarningAsync(command, source!.Trim(), onlyReads: true) is { } warning)
+            {
+                CommandContext.Note($"warning: {warning}");
+            }
+        }
+        catch (Refusal)
+        {
+            // The creation reports its own errors.
         }
     }
 

@@ -43,7 +43,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         }
         foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
         {
-            await ShortPrefixRule.CheckAsync(own, disk);
+            await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
         }
         var task = DiskRunner.SequenceOf(request) is { } kind
             ? await BeginAsync(caller, own, kind, request)

@@ -135,6 +135,18 @@ public sealed class AdmissionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_domain_that_refuses_short_prefixes_accepts_one_for_a_source_that_does_not_change()
+    {
+        await pool.AskAsync(Creation("payroll") with { Volume = Payroll });
+        await pool.AskAsync(new SpaceRequest(RefusesShortPrefixes: true));
+
+        await pool.AskAsync(Creation("copy") with { Source = "db01" });
+        Assert.Equal(RefusalCode.Invalid, (await RefusalOfAsync(pool.AskAsync(Creation("overlay") with { Parent = "db01" })))?.Code);
+        await pool.AskAsync(new VolumeChange.MakeTemplate { Volume = Payroll });
+        await pool.AskAsync(Creation("overlay") with { Parent = "db01" });
+    }
+
+    [Fact]
     public async Task The_name_of_a_parent_that_is_deleted_with_its_overlay_is_never_a_prefix()
     {
         await pool.AskAsync(Creation("payroll") with { Volume = Payroll });
