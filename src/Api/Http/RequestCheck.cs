@@ -39,6 +39,11 @@ sealed class RequestCheck(JsonSerializerOptions options)
         {
             Audit.Describe(context, description?.Of(context.Request, body));
             fields.Check(body, route.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType ?? typeof(NoFields));
+            if (fields.HasNullOption)
+            {
+                context.Request.Body = NullFields.Remove(body);
+                context.Request.ContentLength = context.Request.Body.Length;
+            }
         }
         catch (InvalidOperationException)
         {
@@ -49,8 +54,8 @@ sealed class RequestCheck(JsonSerializerOptions options)
         {
             fields.NoteUnknown("parameter", name, known);
         }
-        // A client may add its request id to any request.
-        if (HttpMethods.IsDelete(context.Request.Method) && fields.Unknown.Find(name => name != "request") is { } unknown)
+        bool MayRestrict(string name) => !DeletionExtras.IsHarmless(name, context.Request, route.RoutePattern.RawText, known);
+        if (HttpMethods.IsDelete(context.Request.Method) && fields.Unknown.Find(MayRestrict) is { } unknown)
         {
             throw Refusal.Invalid($"this deletion has no parameter '{unknown}'. Nothing was deleted.");
         }

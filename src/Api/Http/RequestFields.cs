@@ -12,6 +12,9 @@ sealed class RequestFields(JsonSerializerOptions options)
     /// <summary>The names that the route does not know. They are accepted, because a later release may send them.</summary>
     public List<string> Unknown { get; } = [];
 
+    /// <summary>An optional field is null, and the serializer would use that in place of its default.</summary>
+    public bool HasNullOption { get; private set; }
+
     /// <exception cref="Refusal">A required field is missing, or a known one is misspelled.</exception>
     public void Check(JsonElement value, Type type, string path = "")
     {
@@ -32,12 +35,16 @@ sealed class RequestFields(JsonSerializerOptions options)
         }
     }
 
+    /// <summary>A name without its case and its separators.</summary>
+    public static string Plain(string word) => string.Concat(word.Where(char.IsLetterOrDigit)).ToLowerInvariant();
+
     /// <param name="kind"><c>field</c> or <c>parameter</c>.</param>
     public void NoteUnknown(string kind, string name, IEnumerable<string> known, string path = "")
     {
-        static string Plain(string word) => string.Concat(word.Where(char.IsLetterOrDigit)).ToLowerInvariant();
         var typed = Plain(name);
-        var candidates = known.Where(word => Math.Abs(word.Length - typed.Length) <= 2).ToList();
+        // A name with two more letters, such as 'requester' or 'requestId', is a word of its own.
+        bool IsStem(string word) => typed.Length == word.Length + 2 && typed.StartsWith(Plain(word), StringComparison.Ordinal);
+        var candidates = known.Where(word => Math.Abs(word.Length - typed.Length) <= 2 && !IsStem(word)).ToList();
         if (NearWord.Find(typed, candidates.Select(Plain), typed.Length < LongName ? 1 : 2) is { } near)
         {
             var meant = candidates.First(word => Plain(word) == near);
@@ -82,10 +89,11 @@ sealed class RequestFields(JsonSerializerOptions options)
                 NoteUnknown("field", sent.Name, fields.Keys, path);
                 continue;
             }
-            if (sent.Value.ValueKind == JsonValueKind.Null && !field.IsGetNullable)
+            if (sent.Value.ValueKind == JsonValueKind.Null && IsRequired(field))
             {
                 throw Refusal.Invalid($"the field '{path}{field.Name}' must not be null.");
             }
+            HasNullOption |= sent.Value.ValueKind == JsonValueKind.Null && !field.IsGetNullable;
             missing.Remove(field);
             Check(sent.Value, field.PropertyType, path + field.Name);
         }

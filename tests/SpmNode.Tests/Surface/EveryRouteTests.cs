@@ -135,6 +135,37 @@ public sealed class EveryRouteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_deletion_ignores_remarks_and_the_parameters_of_other_deletions()
+    {
+        var deletions = routes.Select(route => route.Operation).Where(operation => operation.Method == "DELETE").ToList();
+        var parameters = deletions.SelectMany(one => document["paths"]![one.Path]!["delete"]!["parameters"] as JsonArray ?? [])
+            .Where(parameter => $"{parameter!["in"]}" == "query").Select(parameter => $"{parameter!["name"]}").Distinct();
+        foreach (var operation in deletions)
+        {
+            var (_, text, ignored) = await CallAsync(operation, Role.Admin, """{"reason":"ticket 17","requestId":"a"}""", query: "_=17");
+            Expect(ignored == "reason, requestId, _", operation, text);
+        }
+        var lease = deletions.Single(operation => operation.Path == "/v1/leases/{name}");
+        foreach (var name in parameters)
+        {
+            Assert.Equal(name, (await CallAsync(lease, Role.Admin, query: $"{name}=true")).Ignored);
+        }
+        await CheckListsAsync();
+    }
+
+    [Theory]
+    [InlineData("POST /v1/disks", """{"name":"a","sizeBytes":1048576,"format":null,"template":null,"request":null}""")]
+    [InlineData("POST /v1/disks", """{"name":"a","sizeBytes":1048576,"requester":"me","requestId":"abc"}""")]
+    [InlineData("POST /v1/uploads",
+        """{"sizeBytes":1048576,"volume":{"volume":"a0150000-0000-4000-8000-000000000000","format":"cow","unique":null}}""")]
+    public async Task Null_selects_the_default_and_a_longer_word_is_no_misspelling(string route, string body)
+    {
+        var (_, text, _) = await CallAsync(routes.Single(one => $"{one.Operation}" == route).Operation, Role.Admin, body);
+
+        Assert.StartsWith("20", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Each_route_has_the_body_limit_that_the_manual_states()
     {
         var manual = await File.ReadAllTextAsync(Clone.At("docs/limits.md"), Stop);
@@ -190,6 +221,8 @@ public sealed class EveryRouteTests : IAsyncLifetime
     [InlineData("POST /v1/disks", """{"name":"web","size_bytes":1}""")]
     [InlineData("POST /v1/disks", "[")]
     [InlineData("DELETE /v1/disks/{disk}", """{"dryRun":true}""")]
+    [InlineData("DELETE /v1/disks/{disk}", """{"wipe":true}""")]
+    [InlineData("DELETE /v1/disks/{disk}", """{"withSnapshots":false}""")]
     public async Task A_body_that_only_resembles_a_request_is_refused(string route, string body) => Assert.Equal(
         HttpStatusCode.BadRequest, (await CallAsync(routes.Single(one => $"{one.Operation}" == route).Operation, Role.Admin, body)).Status);
 

@@ -23,6 +23,16 @@ public sealed class DiskServiceTests
     }
 
     [Fact]
+    public async Task A_change_of_protection_ignores_a_request_parameter_that_is_no_id()
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        using var client = new NodeClient(node.Url);
+
+        Assert.True((await client.BeginAsync(new ProtectDiskRequest(true) { Disk = "db", Request = "job-19" })).Result?.Protected);
+    }
+
+    [Fact]
     public async Task The_id_of_a_disk_does_not_lead_to_another_that_has_it_as_its_name()
     {
         await using var node = await TestNode.StartAsync();
