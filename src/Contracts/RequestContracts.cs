@@ -4,7 +4,8 @@ namespace OvirtSpm.Contracts;
 /// <param name="Request">The request id.</param>
 /// <param name="Digest">Identifies the request as its caller wrote it. An id that has another digest is refused.</param>
 /// <param name="Volume">Reports that a request with several steps has finished, with this volume as its result.</param>
-public sealed record RememberRequest(string Request, Guid Digest, Guid? Volume = null) : IPoolRequest<RememberReply>;
+/// <param name="Refused">Reports that the request was refused, which frees its id for a corrected one.</param>
+public sealed record RememberRequest(string Request, Guid Digest, Guid? Volume = null, bool? Refused = null) : IPoolRequest<RememberReply>;
 
 /// <param name="Volume">The volume that the request has created, changed or deleted; null if the request has not taken effect.</param>
 /// <param name="Result">That volume's current state; null if it does not exist.</param>

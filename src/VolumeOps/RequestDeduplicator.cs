@@ -50,6 +50,10 @@ sealed class RequestDeduplicator(IRequestLog journal)
         return await mine;
     }
 
+    /// <summary>Whether a refusal shows that its request will not take effect.</summary>
+    public static bool IsDefinitive(Refusal refusal) =>
+        refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid;
+
     public bool IsRunning(RequestId id)
     {
         lock (gate)
@@ -78,8 +82,7 @@ sealed class RequestDeduplicator(IRequestLog journal)
                 _ => await act(id),
             };
         }
-        catch (Refusal refusal) when (keepsRefusal
-            && refusal.Code is RefusalCode.Conflict or RefusalCode.NoSpace or RefusalCode.NotFound or RefusalCode.Invalid)
+        catch (Refusal refusal) when (keepsRefusal && IsDefinitive(refusal))
         {
             Remember(id, refusal);
             throw;

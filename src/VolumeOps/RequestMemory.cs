@@ -9,7 +9,7 @@ namespace OvirtSpm.VolumeOps;
 /// RequestId.Note("volume")     the digest of the request to the SPM
 /// RequestId.Note("disk")       the digest of the request under /v1/disks, which still has names in place of UUIDs
 /// </code>
-/// All are ordinary answers, so that earlier releases can read and keep them.
+/// All are ordinary answers, so that earlier releases can read and keep them. An empty digest frees the id of a refused request.
 /// </remarks>
 sealed class RequestMemory(IRequestLog log)
 {
@@ -51,7 +51,16 @@ sealed class RequestMemory(IRequestLog log)
             }
             var done = kind is { } known
                 ? new JournalRecord.Answered(id, known, target, OperationOutcome.Done) : NoteOf(OperationKey(text), target);
-            var reply = await log.RunAsync(done, act);
+            T reply;
+            try
+            {
+                reply = await log.RunAsync(done, act);
+            }
+            catch (Refusal refused) when (!isStrict && RequestDeduplicator.IsDefinitive(refused))
+            {
+                Release(id, text, VolumeLevel, DiskLevel);
+                throw;
+            }
             if (log.Find(done.Request) is { Answer: null, IsOpen: false })
             {
                 log.Keep(reply is VolumeReply result && Guid.TryParse(result.Volume, out var uuid) ? done with { Volume = uuid } : done);
@@ -68,7 +77,15 @@ sealed class RequestMemory(IRequestLog log)
         {
             throw RequestDeduplicator.Malformed();
         }
-        if (log.Find(id.Note(DiskLevel)).Answer is null && FindDone(id, asked.Request) is not null)
+        if (asked.Refused == true)
+        {
+            if (DigestOf(id, DiskLevel) == asked.Digest && !Deduplicator.IsRunning(id))
+            {
+                Release(id, asked.Request, DiskLevel);
+            }
+            return null;
+        }
+        if (DigestOf(id, DiskLevel) is null && FindDone(id, asked.Request) is not null)
         {
             // The id was used on another route, or through an earlier release. The request to the SPM will show whether it is the same.
             return null;
@@ -120,16 +137,35 @@ sealed class RequestMemory(IRequestLog log)
         _ => null,
     };
 
+    Guid? DigestOf(RequestId id, string level) =>
+        log.Find(id.Note(level)).Answer is { } note && note.Volume != Guid.Empty ? note.Volume : null;
+
+    /// <summary>Frees the id of a refused request for a corrected one, unless the id has had an effect or may still have one.</summary>
+    void Release(RequestId id, string text, params string[] levels)
+    {
+        lock (gate)
+        {
+            if (log.Find(id) is not { Answer: null, IsOpen: false } || log.Find(OperationKey(text)).Answer is not null)
+            {
+                return;
+            }
+            foreach (var level in levels.Where(level => DigestOf(id, level) is not null))
+            {
+                log.Keep(NoteOf(id.Note(level), Guid.Empty));
+            }
+        }
+    }
+
     /// <remarks>The digest is queued before the request runs, so it is on the storage whenever the outcome is.</remarks>
     void Bind(RequestId id, string level, IReadOnlyList<Guid> digests)
     {
         lock (gate)
         {
-            if (log.Find(id.Note(level)).Answer is not { } bound)
+            if (DigestOf(id, level) is not { } bound)
             {
                 log.Keep(NoteOf(id.Note(level), digests[0]));
             }
-            else if (!digests.Contains(bound.Volume))
+            else if (!digests.Contains(bound))
             {
                 throw RequestDeduplicator.OtherKind(id);
             }

@@ -41,13 +41,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             return earlier;
         }
-        foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
-        {
-            await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
-        }
-        var task = DiskRunner.SequenceOf(request) is { } kind
-            ? await BeginAsync(caller, own, kind, request)
-            : await new DiskSteps(context, own).BeginAsync(request);
+        var task = await StartAsync(caller, context, own, request);
         try
         {
             return waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
@@ -79,6 +73,25 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
 
     static Refusal Unknown(string task) =>
         Refusal.NotFound($"task {task} was not found. A restart of its node interrupts it; repeat the command to complete it.");
+
+    async Task<TaskReply> StartAsync(Caller caller, WorkflowContext context, NodeClient own, DiskRequest request)
+    {
+        try
+        {
+            foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
+            {
+                await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
+            }
+            return DiskRunner.SequenceOf(request) is { } kind
+                ? await BeginAsync(caller, own, kind, request)
+                : await new DiskSteps(context, own).BeginAsync(request);
+        }
+        catch (Refusal refused)
+        {
+            await new RepeatedRequests(own).ReleaseAsync(request, refused);
+            throw;
+        }
+    }
 
     /// <summary>Starts a task with several steps, unless a host is already doing the same work.</summary>
     async Task<TaskReply> BeginAsync(Caller caller, NodeClient own, string kind, DiskRequest request)
@@ -131,6 +144,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             // The client may be gone by now.
             node.History.Note(Node.Hosting.NodeEvents.Of(board.Find(id)! with { State = "failed", Error = failed.Message }));
+            await new RepeatedRequests(own).ReleaseAsync(request, failed);
             throw;
         }
     }

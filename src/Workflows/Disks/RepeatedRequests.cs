@@ -38,6 +38,23 @@ sealed class RepeatedRequests(IStoragePool pool)
         }
     }
 
+    /// <summary>Frees the id of a refused request, so that its caller can send a corrected one under it.</summary>
+    public async Task ReleaseAsync(DiskRequest request, Refusal refusal)
+    {
+        if (request.Request is not { } id || !RequestDeduplicator.IsDefinitive(refusal))
+        {
+            return;
+        }
+        try
+        {
+            await pool.AskAsync(new RememberRequest(id, RequestDigest.Of(request), Refused: true));
+        }
+        catch (Refusal failed)
+        {
+            DiagnosticLog.Tasks.Debug($"the refusal of request {id} was not recorded: {failed.Message}");
+        }
+    }
+
     static string KindOf(DiskRequest request) => DiskRunner.SequenceOf(request) ?? request switch
     {
         CreateDiskRequest => "create",

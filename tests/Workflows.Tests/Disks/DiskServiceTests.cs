@@ -32,6 +32,34 @@ public sealed class DiskServiceTests
         Assert.True((await client.BeginAsync(new ProtectDiskRequest(true) { Disk = "db", Request = "job-19" })).Result?.Protected);
     }
 
+    [Theory]
+    [InlineData("resize")]
+    [InlineData("create")]
+    [InlineData("clone")]
+    [InlineData("snapshot")]
+    [InlineData("revert")]
+    public async Task A_refused_request_can_be_corrected_under_its_id_which_is_then_spent(string kind)
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        using var client = new NodeClient(node.Url);
+        var (runner, id) = (new DiskRunner(new TestCommand().Context, client), DiskSteps.NewId());
+        DiskRequest[] attempts = kind switch
+        {
+            "resize" => [new ResizeDiskRequest(1), new ResizeDiskRequest(16 << 20)],
+            "create" => [new CreateDiskRequest("db", 8 << 20), new CreateDiskRequest("new", 8 << 20)],
+            "clone" => [new CloneDiskRequest("db"), new CloneDiskRequest("new")],
+            "snapshot" => [new SnapshotDiskRequest("monday"), new SnapshotDiskRequest("tuesday")],
+            _ => [new RevertDiskRequest("sunday"), new RevertDiskRequest("monday")],
+        };
+        Task<TaskReply> SendAsync(DiskRequest request) => runner.SendAsync(request with { Disk = "db", Request = id });
+
+        await Assert.ThrowsAsync<Refusal>(() => SendAsync(attempts[0]));
+        Assert.Equal("done", (await SendAsync(attempts[1])).State);
+
+        Assert.Contains("another request", (await Assert.ThrowsAsync<Refusal>(() => SendAsync(attempts[0]))).Message);
+    }
+
     [Fact]
     public async Task The_id_of_a_disk_does_not_lead_to_another_that_has_it_as_its_name()
     {
