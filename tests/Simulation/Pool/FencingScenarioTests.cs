@@ -106,6 +106,29 @@ public sealed class FencingScenarioTests
         Assert.Equal(["off", "on"], world.AgentActions);
     }
 
+    [Fact]
+    public void R39_an_agent_that_hangs_delays_no_other_host_and_each_host_is_powered_off_once()
+    {
+        var other = world.Hosts.Single(host => host != spm && host != victim);
+        other.Reset();
+        LoseVictim();
+        world.AgentHangsFor = other.Id;
+        List<int> fenced = [];
+        foreach (var host in (PoolHost[])[other, victim, victim])
+        {
+            spm.Post(async () =>
+            {
+                await spm.NeedingDiskAsync(() => spm.Pool!.AskAsync(new FenceHostRequest { Host = $"{host.Id}" }));
+                fenced.Add(host.Id);
+            });
+        }
+
+        world.RunFor(Seconds(10));
+        Assert.Equal([victim.Id, victim.Id], fenced);
+        world.RunUntil(_ => fenced.Contains(other.Id), Seconds(60), "the slow agent's end");
+        Assert.Equal(["off", "off", "on", "on"], world.AgentActions);
+    }
+
     private Refusal? Activate() => Try(world, world.Leader!, () => world.Leader!.ActivateAsync(Disk));
 
     private void LoseVictim()

@@ -91,6 +91,9 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>What the fence agents do; null for a random choice each time.</summary>
     public AgentBehavior? Agent { get; set; }
 
+    /// <summary>The host whose fence agent takes a minute longer.</summary>
+    public int? AgentHangsFor { get; set; }
+
     /// <summary>The agent reports every host as on, as it does for one that hangs.</summary>
     public bool HidesPowerState { get; set; }
 

@@ -11,8 +11,7 @@ internal enum AgentBehavior { Fails, Lies, Works, LeavesOff }
 /// <remarks>C12: it is never asked to power off a machine that answers, or without a request that needs a disk.</remarks>
 internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clock) : IHostFence
 {
-    private HostSign lastSign;
-    private bool hasLied, hasCutPower;
+    private readonly HashSet<int> answering = [], liedAbout = [], poweredOff = [];
 
     public bool Covers(HostRecord host) => true;
 
@@ -24,17 +23,17 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
     {
         var target = world.Hosts[host.Host - 1];
         // A lie about a host that gives no sign at all cannot be detected.
-        lastSign = hasLied ? HostSign.Answers
+        var sign = liedAbout.Remove(host.Host) ? HostSign.Answers
             : target.IsOff || !world.Network.Answers(owner.Id, target.Id) ? HostSign.Silent
             : !target.IsFrozen && target.Node?.Membership is { Generation: > 0, IsValid: false } ? HostSign.HasLostStorage
             : HostSign.Answers;
-        hasLied = false;
-        return Task.FromResult(lastSign);
+        _ = sign == HostSign.Answers ? answering.Add(host.Host) : answering.Remove(host.Host);
+        return Task.FromResult(sign);
     }
 
     public async Task FenceAsync(HostRecord host)
     {
-        if (lastSign == HostSign.Answers)
+        if (answering.Contains(host.Host))
         {
             world.Fail($"C12, R38: host {owner.Id} fences host {host.Host}, whose machine answers");
         }
@@ -46,29 +45,33 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
 
         world.AgentActions.Add("off");
         await Pause.ForAsync(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(3000, "the agent takes")), clock, CancellationToken.None);
+        if (world.AgentHangsFor == host.Host)
+        {
+            await Pause.ForAsync(TimeSpan.FromSeconds(60), clock, CancellationToken.None);
+        }
+
         switch (world.Agent ?? (AgentBehavior)Math.Min(2, world.Choice.Pick(6, "the agent's behavior")))
         {
             case AgentBehavior.Fails:
                 throw Refusal.Unavailable("the fence agent failed.");
             case AgentBehavior.Lies:
-                hasLied = true;
+                liedAbout.Add(host.Host);
                 return;
         }
 
         world.Stats.Fencings++;
-        hasCutPower = true;
+        poweredOff.Add(host.Host);
         world.Hosts[host.Host - 1].Reset();
     }
 
     public Task UnfenceAsync(HostRecord host)
     {
         world.AgentActions.Add("on");
-        if (hasCutPower && world.Agent != AgentBehavior.LeavesOff)
+        if (poweredOff.Remove(host.Host) && world.Agent != AgentBehavior.LeavesOff)
         {
             world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
         }
 
-        hasCutPower = false;
         return Task.CompletedTask;
     }
 }

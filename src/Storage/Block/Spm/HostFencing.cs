@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Block.Spm;
@@ -6,10 +7,11 @@ namespace OvirtSpm.Storage.Block.Spm;
 /// <param name="power">Null where no host can be fenced.</param>
 sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power, PoolCounters counters, TimeProvider clock)
 {
-    readonly SemaphoreSlim gate = new(1);
+    /// <summary>One attempt at a time on each host id. An agent that hangs delays no other host.</summary>
+    readonly ConcurrentDictionary<int, SemaphoreSlim> gates = [];
 
-    /// <summary>When the last attempt on each host id failed. Guarded by <see cref="gate"/>.</summary>
-    readonly Dictionary<int, TimeSpan> failedAt = [];
+    /// <summary>When the last attempt on each host id failed.</summary>
+    readonly ConcurrentDictionary<int, TimeSpan> failedAt = [];
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
@@ -21,11 +23,13 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
 
     public async Task<FenceHostReply> FenceAsync(FenceHostRequest request)
     {
+        var id = (await FindAsync(request.Host)).Id;
+        var gate = gates.GetOrAdd(id, _ => new SemaphoreSlim(1));
         await gate.WaitAsync();
         try
         {
-            await membership.RefreshRecordsAsync();
-            var host = DeadHostCheck.Only(await KnownHost.FindAsync(membership, request.Host));
+            // The host may have been fenced, and may have rejoined, during the wait.
+            var host = await FindAsync($"{id}");
             var record = host.Record ?? throw Refusal.Conflict($"{host} has no host record, so its machine is unknown.");
             if (!request.Force && FencedBoot.Covers(term.Volumes.Group.Tags, record))
             {
@@ -63,6 +67,12 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
 
     static string[] AttemptTags(IEnumerable<string> tags, int host) =>
         [.. FenceAttempts.In(tags).Where(tried => tried.Host == host).Select(tried => tried.Tag)];
+
+    async Task<KnownHost> FindAsync(string host)
+    {
+        await membership.RefreshRecordsAsync();
+        return DeadHostCheck.Only(await KnownHost.FindAsync(membership, host));
+    }
 
     int AttemptsOn(KnownHost host) => FenceAttempts.In(term.Volumes.Group.Tags)
         .FirstOrDefault(tried => (tried.Host, tried.Generation) == (host.Id, host.View.Generation)).Count;
