@@ -135,9 +135,14 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         var used = (await GuestLookup.ReadAsync(context, node, disks)).SelectMany(guest => guest.Disks).Select(disk => disk.Volume);
         foreach (var leftover in leftovers.ExceptBy(used, top => top.Volume))
         {
-            if ((await DependentGuests.InPoolAsync(context.Connect, node, leftover.Volume)).Guests is not [])
+            var (users, silent) = await DependentGuests.InPoolAsync(context.Connect, node, leftover.Volume);
+            if (users is not [])
             {
                 continue;
+            }
+            if (silent is not [])
+            {
+                context.Warn($"it is unknown whether a guest on {string.Join(", ", silent)} uses '{leftover.Alias}'");
             }
             await node.AskAsync(new DeleteVolumeRequest(leftover.Volume));
             context.Note($"deleted '{leftover.Alias}', which a failed restore of this guest had left");

@@ -32,6 +32,15 @@ sealed record WorkflowContext(ConnectNode Connect)
 
     public void Warn(string text) => Progress.Note($"warning: {text}");
 
+    /// <summary>For a warning that each of many disks would cause.</summary>
+    public void WarnOnce(string text)
+    {
+        if (!Progress.Details.Notes.Contains($"warning: {text}"))
+        {
+            Warn(text);
+        }
+    }
+
     /// <param name="label">The label of the progress bar.</param>
     public async Task<T> WithBarAsync<T>(string label, Func<IProgress<double>, Task<T>> act)
     {

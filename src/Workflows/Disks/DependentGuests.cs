@@ -50,12 +50,10 @@ static class DependentGuests
     }
 
     /// <summary>A saved guest's memory names the disk's path, and can be restored only on the same volumes.</summary>
-    public static async Task RefuseSavedAsync(ConnectNode connect, string url, string disk)
+    public static async Task RefuseSavedAsync(WorkflowContext context, string url, string disk)
     {
-        // The move itself reports a node that does not answer, and names the hosts that it cannot reach.
-        var answer = await DomainQuery.AskOneAsync(
-            connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, Timeout.InfiniteTimeSpan);
-        if (answer.Value?.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
+        var guests = await FindOrWarnAsync(context, url, disk, "is saved with a disk that is moved", Timeout.InfiniteTimeSpan);
+        if (guests.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
         {
             throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
                 + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
@@ -64,17 +62,15 @@ static class DependentGuests
     }
 
     /// <summary>A merge overwrites the snapshot's volume and deletes the next one, so a guest that names either cannot start.</summary>
-    public static async Task RefuseSnapshotReadersAsync(ConnectNode connect, string url, DeleteSnapshotRequest asked)
+    public static async Task RefuseSnapshotReadersAsync(WorkflowContext context, string url, DeleteSnapshotRequest asked)
     {
         var (disk, snapshot) = (asked.Disk, asked.Snapshot);
-        // The deletion itself reports an unknown disk, or a node that does not answer.
-        var answer = await DomainQuery.AskOneAsync(
-            connect, url, async node => (await InPoolAsync(connect, node, disk)).Guests, UsersTimeout);
-        if (answer.Value?.FindAll(one => one.Snapshots is not null) is not [_, ..] readers)
+        var guests = await FindOrWarnAsync(context, url, disk, "is defined with this snapshot", UsersTimeout);
+        if (guests.FindAll(one => one.Snapshots is not null) is not [_, ..] readers)
         {
             return;
         }
-        await using var client = connect(url);
+        await using var client = context.Connect(url);
         var volume = (await client.AskAsync(new ListSnapshotsRequest(disk))).Snapshots
             .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
         var affected = (await client.AskAsync(new ListVolumesRequest()))
@@ -106,5 +102,32 @@ static class DependentGuests
             throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
                 + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
         }
+    }
+
+    /// <param name="condition">What a guest would have to fulfill for the operation to be refused.</param>
+    static async Task<List<DefinedGuestReply>> FindOrWarnAsync(
+        WorkflowContext context, string url, string disk, string condition, TimeSpan timeout)
+    {
+        var (_, (guests, silent), failure) = await DomainQuery.AskOneAsync(context.Connect, url, async node =>
+        {
+            var answer = await InPoolAsync(context.Connect, node, disk);
+            if (answer.Unchecked is not [])
+            {
+                // Every host fails for an unknown disk.
+                await DiskCatalog.FindAsync(node, disk);
+            }
+            return answer;
+        }, timeout);
+        if (failure is null && silent is not [])
+        {
+            var hosts = string.Join(", ", silent.Select(host => $"'{host}'"));
+            context.WarnOnce($"it is unknown whether a guest on {hosts} {condition}, because no answer came from there");
+        }
+        // The operation itself reports an unknown disk.
+        if (failure is { Code: not (RefusalCode.NotFound or RefusalCode.Invalid or RefusalCode.Conflict) })
+        {
+            context.WarnOnce($"it is unknown whether a guest {condition}: {failure.Message}");
+        }
+        return failure is null ? guests : [];
     }
 }

@@ -83,7 +83,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         // A clone, compaction or drain must be able to remove its temporary snapshot.
         if (pool is NodeClient node && !asked.Snapshot.StartsWith("spm-", StringComparison.Ordinal))
         {
-            await DependentGuests.RefuseSnapshotReadersAsync(context.Connect, node.Address, asked);
+            await DependentGuests.RefuseSnapshotReadersAsync(context, node.Address, asked);
         }
         return await ChooseAsync(
             asked.Disk, asked.Request!, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),

@@ -97,7 +97,7 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
         {
             if (DrainPlan.IsTemplate(volume))
             {
-                await DependentGuests.RefuseSavedAsync(context.Connect, source.Url, volume.Volume);
+                await DependentGuests.RefuseSavedAsync(context, source.Url, volume.Volume);
                 await pair.RelinkAsync(await pair.ReplicateAsync(volume.Volume));
                 await HandOverProtectionAsync(step);
                 await AskAsync(source, new DeleteVolumeRequest(volume.Volume));

@@ -21,7 +21,7 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
             return definition;
         }
         await RequireProtectionAsync(volume);
-        await DependentGuests.RefuseSavedAsync(context.Connect, from, volume);
+        await DependentGuests.RefuseSavedAsync(context, from, volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
         VolumeReply moved;
         try

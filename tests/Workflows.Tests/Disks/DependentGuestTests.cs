@@ -40,6 +40,31 @@ public sealed class DependentGuestTests
         Assert.Contains("spm volume move vm.guest", (await Assert.ThrowsAsync<Refusal>(DetachAsync)).Message);
     }
 
+    [Fact]
+    public async Task H15_a_check_names_the_hosts_that_have_not_answered_it()
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        node.Definitions = new OneUser(new GuestUserReply("vm", Guid.AllBitsSet, []));
+        var command = new TestCommand();
+        async Task CheckAsync(string disk)
+        {
+            await DependentGuests.RefuseSnapshotReadersAsync(command.Context, node.Url, new("monday") { Disk = disk });
+            await DependentGuests.RefuseSavedAsync(command.Context, node.Url, disk);
+        }
+
+        await CheckAsync("db");
+        await CheckAsync("unknown");
+        Assert.Empty(command.Notes);
+
+        node.OtherHosts.Add(new(2, "host2", "dead", 1, "http://127.0.0.1:9", "hsm", 0, "none", null, 0, Maintenance: false, "node"));
+        await CheckAsync("db");
+        await CheckAsync("db");
+        Assert.Collection(command.Notes,
+            note => Assert.Contains("unknown whether a guest on 'host2' is defined with this snapshot", note),
+            note => Assert.Contains("unknown whether a guest on 'host2' is saved", note));
+    }
+
     sealed class OneUser(GuestUserReply guest) : IGuestDefinitions
     {
         public Task<IReadOnlyList<DefinitionReply>> ListAsync() => throw new NotSupportedException();
