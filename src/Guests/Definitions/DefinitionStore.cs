@@ -62,9 +62,17 @@ sealed class DefinitionStore(AttachmentService disks)
 
     public async Task<List<RegisteredGuest>> ReadAllAsync(IReadOnlyList<VolumeInfo> all)
     {
+        var volumes = In(all).ToList();
+        var before = new Dictionary<Guid, RegisteredGuest>(seen);
+        var scanned = volumes is [] ? null : await host.Volumes.GuestVolumes.ScanAsync(volumes);
         List<RegisteredGuest> found = [];
-        foreach (var volume in In(all).UnionBy(Seen.Select(guest => guest.Volume), volume => volume.Uuid))
+        foreach (var volume in volumes.UnionBy(Seen.Select(guest => guest.Volume), volume => volume.Uuid))
         {
+            if (scanned?.GetValueOrDefault(volume.Uuid) is { } record)
+            {
+                found.Add(Remember(new(volume, record), before.GetValueOrDefault(volume.Uuid)));
+                continue;
+            }
             try
             {
                 found.Add(await ReadAsync(volume));
@@ -137,4 +145,11 @@ sealed class DefinitionStore(AttachmentService disks)
 
     public async Task<RegisteredGuest> ReadAsync(VolumeInfo volume) =>
         seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
+
+    /// <summary>A record that this host has written or deleted during a scan is newer than the scan's, and is not replaced.</summary>
+    RegisteredGuest Remember(RegisteredGuest scanned, RegisteredGuest? before)
+    {
+        _ = before is null ? seen.TryAdd(scanned.Volume.Uuid, scanned) : seen.TryUpdate(scanned.Volume.Uuid, scanned, before);
+        return scanned;
+    }
 }

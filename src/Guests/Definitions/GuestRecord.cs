@@ -21,6 +21,9 @@ sealed record GuestRecord(string Xml, string Revision)
 
     const int BlockBytes = 4096, HashOffset = 8, VersionOffset = 40, LengthOffset = 44, HeaderBytes = 48, Version = 1;
 
+    /// <summary>Enough for most definitions, so that a half costs one request.</summary>
+    const int FirstReadBytes = 4 * BlockBytes;
+
     public long Sequence { get; init; }
 
     /// <summary>H6: changes at each start. A migration passes it on.</summary>
@@ -109,9 +112,9 @@ sealed record GuestRecord(string Xml, string Revision)
         {
             return null;
         }
-        var half = new byte[BlockBytes];
+        var half = new byte[FirstReadBytes];
         await image.ReadAsync(offsetBytes, half);
-        if (LengthOf(half) is > BlockBytes and var length)
+        if (LengthOf(half) is > FirstReadBytes and var length)
         {
             await image.ReadAsync(offsetBytes, half = new byte[length]);
         }

@@ -8,6 +8,10 @@ interface IGuestVolumes
     /// <summary>Takes no lock, so a half that another host is writing may be torn.</summary>
     Task<T> ReadAsync<T>(VolumeInfo volume, Func<SegmentTable, Task<T>> read);
 
+    /// <summary>Reads many records for less than <see cref="ReadAsync"/> would need. None is older than the start of the call.</summary>
+    /// <returns>The valid records by volume. Reading a missing one by itself shows why it is missing.</returns>
+    Task<IReadOnlyDictionary<Guid, GuestRecord>> ScanAsync(IReadOnlyList<VolumeInfo> volumes);
+
     /// <summary>Excludes all other writers, deletions and relocations.</summary>
     /// <exception cref="Refusal">Another host has the volume, and <paramref name="change"/> was not called.</exception>
     Task<T> ChangeAsync<T>(VolumeInfo volume, Func<SegmentTable, Task<T>> change);

@@ -6,8 +6,13 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Reads and writes guest volumes on a LUN. They never get a socket or a device that another program could open (H9).</summary>
 sealed class LunGuestVolumes(PoolDomain domain, Membership membership, ActivationMaps maps, TimeProvider clock) : IGuestVolumes
 {
+    readonly GuestRecordCache records = new(domain, maps, (volume, view) => TableOf(domain, volume, view));
+
+    public Task<IReadOnlyDictionary<Guid, GuestRecord>> ScanAsync(IReadOnlyList<VolumeInfo> volumes) => records.ScanAsync(volumes);
+
     public async Task<T> ReadAsync<T>(VolumeInfo volume, Func<SegmentTable, Task<T>> read)
     {
+        records.Forget(volume);
         var table = await TableAsync(volume);
         var result = await read(table);
         // Nothing has kept the extents from being freed and given to a disk during the read.
@@ -32,7 +37,7 @@ sealed class LunGuestVolumes(PoolDomain domain, Membership membership, Activatio
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
             RelocationFollower.RefuseRelocating(view.Group, volume.Uuid);
-            return await change(TableOf(volume, view));
+            return await change(TableOf(domain, volume, view));
         }
         finally
         {
@@ -43,9 +48,9 @@ sealed class LunGuestVolumes(PoolDomain domain, Membership membership, Activatio
         }
     }
 
-    async Task<SegmentTable> TableAsync(VolumeInfo volume) => TableOf(volume, await LunReader.ViewAsync(domain, volume.Name));
+    async Task<SegmentTable> TableAsync(VolumeInfo volume) => TableOf(domain, volume, await LunReader.ViewAsync(domain, volume.Name));
 
-    SegmentTable TableOf(VolumeInfo volume, DomainView view)
+    static SegmentTable TableOf(PoolDomain domain, VolumeInfo volume, DomainView view)
     {
         IGuestVolumes.RequireSame(volume, view.Find(volume.Uuid));
         domain.Devices.Require(view.Group, volume.Name);

@@ -11,6 +11,9 @@ sealed class FileGuestVolumes(FileDomain domain) : IGuestVolumes
         return await read(TableOf(file));
     }
 
+    public async Task<IReadOnlyDictionary<Guid, GuestRecord>> ScanAsync(IReadOnlyList<VolumeInfo> volumes) =>
+        await RecordScan.ReadAsync(volumes, volume => ReadAsync(volume, GuestRecord.ReadAsync));
+
     public async Task<T> ChangeAsync<T>(VolumeInfo volume, Func<SegmentTable, Task<T>> change)
     {
         using var file = Open(volume, readOnly: false);
