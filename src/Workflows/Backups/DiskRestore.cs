@@ -27,7 +27,10 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             // Whether the disk may keep its id also depends on where it goes.
             responding.RemoveAll(other => other.Domain.Domain == target.Domain.Domain);
-            plan = RestorePlan.For(backup, alias, inPlace, target, responding, silent);
+            if (RestorePlan.For(backup, alias, inPlace, target, responding, silent) is var there and not RestorePlan.Recreate)
+            {
+                plan = there;
+            }
         }
         var isForeign = backup.Domain is not null && responding.Append(target).All(one => one.Domain.Domain != backup.Domain);
         if (inPlace && isForeign && plan is not RestorePlan.Replace)

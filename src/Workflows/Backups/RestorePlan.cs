@@ -14,7 +14,8 @@ abstract record RestorePlan
         BackupManifest backup, string? alias, bool inPlace, RestoreTarget? chosen, IReadOnlyList<RestoreTarget> others, string? silent)
     {
         List<VolumeReply> volumes = [.. chosen?.Volumes ?? [], .. others.SelectMany(domain => domain.Volumes)];
-        if (inPlace && alias is null && backup.Alias is { } name && volumes.FindAll(one => one.Alias == name) is [_, ..] namesakes
+        var rivals = chosen?.Volumes.ToList() ?? volumes;
+        if (inPlace && alias is null && backup.Alias is { } name && rivals.FindAll(one => one.Alias == name) is [_, ..] namesakes
             && !namesakes.Exists(backup.IsOf))
         {
             var original = volumes.Find(one => backup.IsOf(one) && VolumePart.IsTop(one));
@@ -43,7 +44,7 @@ abstract record RestorePlan
         }
         if (alias is not null)
         {
-            DiskCatalog.RefuseTakenName(alias, null, chosen?.Volumes ?? volumes);
+            DiskCatalog.RefuseTakenName(alias, null, rivals);
         }
         // The original may live on in another pool, and two disks with one id would share their backups.
         var isForeign = backup.Domain is not null && !others.Append(chosen).Any(one => one?.Domain.Domain == backup.Domain);
@@ -51,7 +52,9 @@ abstract record RestorePlan
         {
             obstacle ??= "it has another name, and the original's domain is not attached";
         }
-        return obstacle is null ? Recreate.Of(backup, alias, volumes) : new NewDisk(obstacle);
+        var isNameFree = !rivals.Exists(one => one.Alias == backup.Alias);
+        var newName = alias ?? (isNameFree ? backup.Alias : null);
+        return obstacle is null ? Recreate.Of(backup, newName, volumes) : new NewDisk(obstacle);
     }
 
     /// <summary>Two disks with one id would have the same path.</summary>

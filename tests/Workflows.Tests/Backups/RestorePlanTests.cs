@@ -57,6 +57,12 @@ public sealed class RestorePlanTests
     public void A_restore_into_a_named_domain_may_take_a_name_from_another_domain() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db), "db", false, Target(), [Target(db)], null));
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_lost_disk_returns_to_a_named_domain_under_a_name_that_another_domain_has(bool inPlace) => Assert.Equal(
+        "recreate as db", Outcome(() => RestorePlan.For(Manifest(db), null, inPlace, Target(), [Target(Disk(2, "db"))], null)));
+
     [Fact]
     public void A_backup_does_not_take_the_address_of_another_volume() =>
         Assert.IsType<RestorePlan.NewDisk>(RestorePlan.For(Manifest(db) with { Disk = db.Volume }, null, false, null, [Target(db)], null));
