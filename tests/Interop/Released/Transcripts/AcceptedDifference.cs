@@ -1,0 +1,32 @@
+namespace OvirtSpm.Interop.Released.Transcripts;
+
+/// <summary>An entry of <c>differences.txt</c>. It covers each difference of that line whose description begins with its own.</summary>
+sealed record AcceptedDifference(string Release, string Line, string Beginning)
+{
+    public static List<AcceptedDifference> ReadAll()
+    {
+        var paragraphs = File.ReadAllText(Transcript.PathOf("differences.txt")).Split("\n\n");
+        return [.. paragraphs.SelectMany(Parse)];
+    }
+
+    public bool Covers(Difference difference) =>
+        difference.Release == Release && difference.Line == Line && difference.What.StartsWith(Beginning, StringComparison.Ordinal);
+
+    static IEnumerable<AcceptedDifference> Parse(string paragraph)
+    {
+        Assert.True(paragraph.StartsWith("# ", StringComparison.Ordinal), $"This entry does not begin with its reason:\n{paragraph}");
+        string[] heading = [];
+        foreach (var text in paragraph.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(text => text[0] != '#'))
+        {
+            if (text[0] != ' ')
+            {
+                heading = text.Split(" $ ", 2);
+                continue;
+            }
+            foreach (var release in heading[0].Split(' '))
+            {
+                yield return new AcceptedDifference(release, heading[1], text.Trim());
+            }
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+
+namespace OvirtSpm.Interop.Released.Transcripts;
+
+/// <summary>What a script can rely on in an answer: its JSON fields or its rows, without the values that differ from run to run.</summary>
+static partial class AnswerFacts
+{
+    /// <summary>These fields hold messages, whose wording may change.</summary>
+    static readonly string[] Messages = [".error", ".text", ".warnings[]"];
+
+    /// <summary>A forecast exists only if the space has shrunk quickly enough.</summary>
+    const string Forecast = "secondsToFull";
+
+    public static HashSet<string> Of(Answer answer)
+    {
+        if (ParseJson(answer.Output) is { } reply)
+        {
+            return [.. Fields(reply, "")];
+        }
+        if (answer.ExitCode == 0)
+        {
+            return [.. answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(row => $"row {Normalize(row)}")];
+        }
+        return ParseJson(answer.Error.Split('\n')[^1]) is { } error ? [.. Fields(error, "")] : [];
+    }
+
+    static JsonElement? ParseJson(string text)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<JsonElement>(text);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    static IEnumerable<string> Fields(JsonElement value, string path) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.EnumerateObject().Where(field => field.Name != Forecast)
+            .SelectMany(field => Fields(field.Value, $"{path}.{field.Name}")),
+        JsonValueKind.Array => value.EnumerateArray().SelectMany(item => Fields(item, $"{path}[]")).Append($"field {path} is an array"),
+        JsonValueKind.String when Messages.Any(name => path.EndsWith(name, StringComparison.Ordinal)) => [$"field {path} is a message"],
+        JsonValueKind.String => [$"field {path} = \"{Normalize(value.GetString()!)}\""],
+        JsonValueKind.Number when !path.EndsWith(".virtualSizeBytes", StringComparison.Ordinal) => [$"field {path} is a number"],
+        _ => [$"field {path} = {value.GetRawText()}"],
+    };
+
+    static string Normalize(string text)
+    {
+        text = Identifier().Replace(text, "ID");
+        text = Time().Replace(text, "TIME");
+        text = Digest().Replace(text, "#");
+        text = Number().Replace(text, "#");
+        text = KernelInterface().Replace(text, "IO");
+        return Spaces().Replace(text.Trim(), " ");
+    }
+
+    /// <summary>A UUID, one in LVM's form, or the name of a QEMU node.</summary>
+    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\w{6}(-\w{4}){5}-\w{6}|(disk|spm)-[\w-]{22}")]
+    private static partial Regex Identifier();
+
+    [GeneratedRegex(@"\d{4}-\d\d-\d\d[T ][\d:.+]+Z?|\d{8}-\d{6}")]
+    private static partial Regex Time();
+
+    [GeneratedRegex("[0-9a-f]{8,}")]
+    private static partial Regex Digest();
+
+    [GeneratedRegex(@"\b\d+(\.\d+)?( [KMGT]iB| B)?")]
+    private static partial Regex Number();
+
+    [GeneratedRegex("^(io_uring|threads)$|(?<=NBD by ).*")]
+    private static partial Regex KernelInterface();
+
+    [GeneratedRegex(" +")]
+    private static partial Regex Spaces();
+}

@@ -1,0 +1,95 @@
+using System.Globalization;
+using OvirtSpm.Interop.Cli;
+using OvirtSpm.Interop.Demo;
+using OvirtSpm.Interop.Machines;
+
+namespace OvirtSpm.Interop.Released.Transcripts;
+
+/// Scripts that were written for a release get the same exit codes, JSON fields and rows.
+public sealed class TranscriptTests
+{
+    static readonly string[] Names = ["daily", "recovery"];
+
+    public static TheoryData<string> All => [.. Names];
+
+    [Theory]
+    [MemberData(nameof(All))]
+    [Trait("suite", "product")]
+    public async Task A_transcript_is_answered_as_the_releases_answered_it(string name)
+    {
+        var transcript = new Transcript(name);
+        var answers = await RecordAsync(transcript);
+        var kept = Path.Combine(Directory.CreateDirectory(Clone.At(".build/tests")).FullName, $"{name}.jsonl");
+        await File.WriteAllLinesAsync(kept, answers.Select(answer => answer.ToJson()));
+
+        Assert.Equal(transcript.Lines, answers.Select(answer => answer.Line));
+        var differences = transcript.Compare(answers);
+        var accepted = AcceptedDifference.ReadAll().FindAll(entry => transcript.Lines.Contains(entry.Line));
+        var breaks = differences.FindAll(difference => !accepted.Exists(entry => entry.Covers(difference)));
+        Assert.True(breaks is [], $"These answers break scripts of a release; {kept} has them in full.\n{string.Join('\n', breaks)}");
+        Assert.All(accepted, entry => Assert.True(differences.Exists(entry.Covers), "This difference is listed, but it does not occur."));
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Every_line_is_recorded_and_no_recorded_line_is_dropped(string name)
+    {
+        var transcript = new Transcript(name);
+        Assert.Equal(transcript.Lines.Order(), transcript.RecordedLines.Order());
+    }
+
+    [Fact]
+    public void Every_accepted_difference_names_a_line()
+    {
+        var lines = Names.SelectMany(name => new Transcript(name).Lines).ToHashSet();
+        Assert.All(AcceptedDifference.ReadAll(), entry => Assert.Contains(entry.Line, lines));
+    }
+
+    [Theory]
+    [InlineData("recovery", "spm backup restore moved", "exit code")]
+    [InlineData("recovery", "spm backup restore last", "exit code")]
+    [InlineData("recovery", "use_address 192.0.2.2", "exit code")]
+    [InlineData("recovery", "spm host evacuate", "exit code")]
+    [InlineData("daily", "spm backup restore b3 $M", "exit code")]
+    [InlineData("daily", "spm disk create twin 1M --domain nas", "exit code")]
+    [InlineData("daily", "--alias imp $M", "lost row volume ID")]
+    [InlineData("daily", "\"format\":null", "exit code")]
+    [InlineData("daily", "--from a014", "exit code")]
+    public void The_comparison_reports_what_1_2_0_broke(string name, string line, string what)
+    {
+        var transcript = new Transcript(name);
+        var accepted = AcceptedDifference.ReadAll();
+
+        var breaks = transcript.Compare(transcript.AnswersOf("1.2.0")).Where(found => !accepted.Exists(entry => entry.Covers(found)));
+
+        Assert.Contains(breaks, found =>
+            found.Line.Contains(line, StringComparison.Ordinal) && found.What.StartsWith(what, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("""{"size":2,"state":"ready","new":true}""", null)]
+    [InlineData("""{"state":"ready"}""", "field .size is a number")]
+    [InlineData("""{"size":"1","state":"ready"}""", "field .size is a number")]
+    [InlineData("""{"size":1,"state":"Ready"}""", "field .state = \"ready\"")]
+    public void A_field_may_be_added_but_not_removed_or_changed(string now, string? lost)
+    {
+        var then = new Answer("line", 0, """{"size":1,"state":"ready"}""", "");
+        Assert.Equal(lost, AnswerFacts.Of(then).Except(AnswerFacts.Of(then with { Output = now })).SingleOrDefault());
+    }
+
+    static async Task<List<Answer>> RecordAsync(Transcript transcript)
+    {
+        DemoTools.Need("qemu-system-x86_64", "qemu-img", "qemu-storage-daemon", "virsh", "curl", "jq");
+        var program = Environment.GetEnvironmentVariable("SPM_TRANSCRIPT_PROGRAM") ?? CliSpm.Program;
+        using var scratch = new CliScratch();
+        var folder = Directory.CreateDirectory(scratch.PathOf("host")).FullName;
+        await using var machine = await SimulatedMachine.StartAsync("h1", folder);
+        var recorder = Clone.At("tests/Interop/Released/Transcripts/record.sh");
+
+        (await machine.TypeAsync($"bash '{recorder}' '{program}' '{transcript.LinesFile}' '{folder}'")).Succeeded();
+
+        TestContext.Current.TestOutputHelper?.WriteLine(await File.ReadAllTextAsync($"{folder}/log"));
+        var fields = (await File.ReadAllTextAsync($"{folder}/answers")).Replace(folder, "$D", StringComparison.Ordinal).Split('\0')[..^1];
+        return [.. fields.Chunk(4).Select(one => new Answer(one[0], int.Parse(one[1], CultureInfo.InvariantCulture), one[2], one[3]))];
+    }
+}
