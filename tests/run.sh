@@ -89,7 +89,8 @@ drop_empty_jobs() {
     for job in "${jobs[@]}"; do
         project=${job#*.}
         [[ -v found[$project] ]] || found[$project]=$("$(runner_of "$project")" -list full/json "${filters[@]}" | sed 's/{"Assembly"/\n/g' |
-            sed -nE 's/.*"suite":\["([^"]+)".*/\1/p; t; s/.*"Method".*/default/p' | sort -u | tr '\n' ' ')
+            sed -nE 's/.*"suite":\["([^"]+)".*/\1/p; s/.*"sweep":\["([^"]+)".*/default \1/p; t; s/.*"Method".*/default/p' |
+            sort -u | tr '\n' ' ')
         among "${job%%.*}" "${found[$project]}" && kept+=("$job")
     done
     jobs=("${kept[@]}")
@@ -101,7 +102,12 @@ drop_empty_jobs() {
 start_job() {
     local suite=${1%%.*} options=("${filters[@]}") niceness=0
     rm -f "$state/tests/$1.xml"
-    if [[ $suite == default ]]; then options+=(-trait- 'suite=*'); else options+=(-trait "suite=$suite"); fi
+    if [[ $suite == default ]]; then
+        options+=(-trait- 'suite=*')
+    else
+        options+=(-trait "suite=$suite" -trait "sweep=$suite")
+        local -x SPM_SWEEPS=whole
+    fi
     [[ $suite == lab-* ]] && options+=(-showLiveOutput)
     [[ ${CI:-} == true ]] && options+=(-failSkips)
     [[ ${load_of[$suite]} == 0 && -z $load ]] && niceness=19

@@ -30,7 +30,7 @@ names_path() {
     for project in ${projects_of[$1]}; do
         [[ $2 == tests/$project/* ]] || continue
         # A file with tests selects the suites that it names; a helper may serve any suite of its project.
-        ! grep -qsE '\[(Fact|Theory)' "$root/$2" || grep -qsF "\"suite\", \"$1\"" "$root/$2" && return 0
+        ! grep -qsE '\[(Fact|Theory)' "$root/$2" || grep -qsE "\"(suite|sweep)\", \"$1\"" "$root/$2" && return 0
     done
     return 1
 }

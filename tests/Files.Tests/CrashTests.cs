@@ -8,12 +8,13 @@ public sealed class CrashTests
     /// One that dies behind a step leaves what one leaves that dies before the next.
     [Theory]
     [MemberData(nameof(Interrupted.Changes), MemberType = typeof(Interrupted))]
+    [Trait("sweep", "sim")]
     public async Task After_a_crash_at_any_step_a_change_has_happened_or_not(string name)
     {
         using var began = await PreparedAsync();
         var (before, after, steps) = await StatesAsync(began, name);
         Assert.NotEqual(before, after);
-        for (var step = 1; step <= steps + 1; step++)
+        for (var step = 1; step <= steps + 1; step += Sweep.Stride(17))
         {
             using var share = began.Copy();
             var (dead, where) = (false, $"{name}, all of it");

@@ -26,7 +26,7 @@ public sealed class DiskSizeProperties
     bool isOnLun;
     int names;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 4)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Sweep.Count(sample: 1, whole: 4))];
 
     LeadingPool Pool => isOnLun ? lun : directory.Pool;
 
@@ -37,6 +37,7 @@ public sealed class DiskSizeProperties
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("sweep", "sim")]
     public async Task Every_reader_has_the_size_and_the_end_that_the_guest_sees(int seed)
     {
         using var folder = await TestShare.CreateAsync(isQuick: true);

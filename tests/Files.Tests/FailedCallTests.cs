@@ -8,11 +8,12 @@ public sealed class FailedCallTests
     /// A file system that is full for a moment, or a server that does not answer in time: the SPM lives on, and what it does next must not build on what it believes wrongly.
     [Theory]
     [MemberData(nameof(Interrupted.Changes), MemberType = typeof(Interrupted))]
+    [Trait("sweep", "sim")]
     public async Task After_one_failed_call_a_change_has_happened_or_not(string name)
     {
         using var began = await PreparedAsync();
         var (before, after, steps) = await StatesAsync(began, name);
-        for (var step = 1; step <= steps; step++)
+        for (var step = 1; step <= steps; step += Sweep.Stride(17))
         {
             foreach (var isDone in (bool[])[false, true])
             {

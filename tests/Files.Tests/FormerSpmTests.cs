@@ -7,11 +7,12 @@ public sealed class FormerSpmTests
     /// F1: stopped between asking its deadline and the call, it goes on when another host has taken over.
     [Theory]
     [MemberData(nameof(Interrupted.Changes), MemberType = typeof(Interrupted))]
+    [Trait("sweep", "sim")]
     public async Task A_former_SPM_that_goes_on_changes_nothing(string name)
     {
         using var began = await PreparedAsync();
         var (before, after, steps) = await StatesAsync(began, name);
-        for (var step = 1; step <= steps; step++)
+        for (var step = 1; step <= steps; step += Sweep.Stride(17))
         {
             using var share = began.Copy();
             var (over, where) = (false, "");

@@ -16,11 +16,12 @@ public sealed class OvercommitProperties
     bool isOnLun;
     int names;
 
+    public static TheoryData<bool, int> Walks =>
+        [.. new[] { (true, 1), (false, 3), (true, 2), (false, 4) }.Take(Sweep.Count(sample: 2, whole: 4))];
+
     [Theory]
-    [InlineData(true, 1)]
-    [InlineData(true, 2)]
-    [InlineData(false, 3)]
-    [InlineData(false, 4)]
+    [MemberData(nameof(Walks))]
+    [Trait("sweep", "sim")]
     public async Task Only_requests_that_raise_the_final_promise_are_refused(bool onLun, int seed)
     {
         using var share = await TestShare.CreateAsync(isQuick: true);

@@ -69,6 +69,7 @@ public class ActivationMapTests
     [Theory]
     [InlineData(512)]
     [InlineData(4096)]
+    [Trait("sweep", "sim")]
     public void The_map_agrees_with_a_plain_dictionary(int size) =>
         Forall.Of(
             (from slot in Gen.Choose(1, 1947)
@@ -98,7 +99,7 @@ public class ActivationMapTests
                 Assert.Equal(
                     twin.Select(entry => (entry.Key.Host, entry.Key.Slot, entry.Value)),
                     Enumerable.Range(1, 3).SelectMany(host => table.Of(host).Active().Select(entry => (host, entry.Slot, entry.Mode))));
-            }, 40);
+            }, Sweep.Count(sample: 8, whole: 40));
 
     [Fact]
     public void Every_mode_of_every_slot_survives_a_sector()

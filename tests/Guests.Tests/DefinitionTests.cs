@@ -93,6 +93,7 @@ public sealed class DefinitionTests : IDisposable
     }
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void H6_a_node_that_is_killed_at_any_step_of_a_start_or_stop_loses_no_state()
     {
         GuestWorld.ForEachStep((crashing, step) =>

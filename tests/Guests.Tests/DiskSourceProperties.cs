@@ -16,9 +16,11 @@ public sealed class DiskSourceProperties
     static readonly int[] OneDomainSeeds = [115, 249, 365, 376], RareSeeds = [.. OneDomainSeeds, 72, 199];
 
     [Fact]
+    [Trait("sweep", "sim")]
     public async Task R52_a_source_leads_to_the_disk_that_it_was_written_for_and_to_no_other()
     {
-        var count = int.Parse(Environment.GetEnvironmentVariable("SPM_HISTORIES") ?? "30", CultureInfo.InvariantCulture);
+        var asked = Environment.GetEnvironmentVariable("SPM_HISTORIES");
+        var count = asked is null ? Sweep.Count(sample: 1, whole: 30) : int.Parse(asked, CultureInfo.InvariantCulture);
         List<string> faults = [];
         HashSet<string> done = [];
         var (first, second) = (await TestDomain.LunAsync(TestDomain.Uuid, 4 << 20), await TestDomain.LunAsync(MovePools.There, 4 << 20));

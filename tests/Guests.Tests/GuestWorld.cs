@@ -58,7 +58,7 @@ sealed class GuestWorld : IDisposable
     /// <param name="run">Receives a pool with one disk, and the step to pass to <see cref="CrashAt"/>.</param>
     public static void ForEachStep(Action<GuestWorld, int> run)
     {
-        for (var step = 1; ; step++)
+        for (var step = 1; ; step += Sweep.Stride(23))
         {
             using var world = new GuestWorld();
             try
@@ -72,7 +72,7 @@ sealed class GuestWorld : IDisposable
             }
             if (!world.HasCrashed)
             {
-                TestContext.Current.TestOutputHelper?.WriteLine($"{step - 1} crash points");
+                TestContext.Current.TestOutputHelper?.WriteLine($"the scenario ended before step {step}");
                 Assert.True(step > 5, "the scenario has hardly any steps");
                 return;
             }

@@ -1,6 +1,7 @@
 namespace OvirtSpm.Guests.Tests;
 
 /// <summary>G2: wherever a live task is interrupted, the pool and QEMU agree on the chain afterwards, and no write is lost.</summary>
+[Trait("sweep", "sim")]
 public sealed class LiveTaskCrashTests
 {
     static readonly GuestWork Snapshot = new GuestWork.Snapshot("s1", Quiesce: "off");

@@ -8,6 +8,7 @@ public sealed class MigrationCrashTests
     public static TheoryData<string> Victims => ["source node", "destination node", "source QEMU", "destination QEMU"];
 
     [Theory, MemberData(nameof(Victims))]
+    [Trait("sweep", "sim")]
     public void A_migration_by_the_node_survives_a_crash_at_each_step(string victim) => GuestWorld.ForEachStep((world, step) =>
     {
         world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
@@ -20,6 +21,7 @@ public sealed class MigrationCrashTests
     });
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void A_guest_that_its_storage_had_paused_runs_after_a_migration_or_its_failure() => GuestWorld.ForEachStep((world, step) =>
     {
         world.Await(world.Source.CallAsync(node => node.ActivateAsync("db", readOnly: false)));
@@ -33,6 +35,7 @@ public sealed class MigrationCrashTests
     });
 
     [Theory, MemberData(nameof(Victims))]
+    [Trait("sweep", "sim")]
     public void A_migration_by_a_manager_survives_a_crash_at_each_step(string victim) => GuestWorld.ForEachStep((world, step) =>
     {
         Attach(world, world.Source, incoming: false);

@@ -9,6 +9,7 @@ public class ResourceRaceTests(ITestOutputHelper output)
     private const int Rounds = 6;
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void It_has_one_owner_at_a_time_in_versions_that_only_grow_and_in_the_end_everybody_gets_it()
     {
         var (grants, halves, restored) = (0, 0, 0);
@@ -31,7 +32,7 @@ public class ResourceRaceTests(ITestOutputHelper output)
         Assert.True(grants > Seeds * Hosts && halves > Seeds / 10);
     }
 
-    private static int Seeds => int.TryParse(Environment.GetEnvironmentVariable("SPM_SEEDS"), out var seeds) ? seeds : 800;
+    private static int Seeds => Sweep.Seeds(sample: 80, whole: 800);
 
     private sealed class Race(int seed)
     {

@@ -5,6 +5,7 @@ using OvirtSpm.Leases.Resource;
 namespace OvirtSpm.Leases.Tests;
 
 /// Every sector, every damage, every operation: the right reason, nothing taken that must not be, nothing written that is not ours.
+[Trait("sweep", "sim")]
 public class SectorDamageTests
 {
     private const int Hosts = 16, Sector = 512, OwnHost = 0, OwnVote = Pool.MiB + (2 * Sector), Leader = Pool.MiB;
@@ -153,7 +154,7 @@ public class SectorDamageTests
     private static async Task OverHostsAsync(
         Func<Pool, int, SectorDamage, RecordError, Task> check, bool joined = false, bool heldByHost2 = false)
     {
-        foreach (var id in HostIds)
+        foreach (var id in HostIds.Take(Sweep.Count(sample: 3, whole: HostIds.Length)))
         {
             foreach (var damage in SectorDamage.All.Where(damage => damage.InHost is not null))
             {
@@ -166,7 +167,7 @@ public class SectorDamageTests
     private static async Task OverResourceAsync(
         Func<Pool, int, SectorDamage, RecordError, Task> check, bool heldByHost2 = false, bool heldByUs = false)
     {
-        for (var sector = 0; sector < Hosts + 4; sector++)
+        for (var sector = 0; sector < Hosts + 4; sector += sector < 3 ? 1 : Sweep.Stride(5))
         {
             foreach (var damage in SectorDamage.All)
             {

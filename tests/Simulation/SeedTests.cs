@@ -8,10 +8,12 @@ namespace OvirtSpm.Simulation;
 public class SeedTests(ITestOutputHelper output)
 {
     [Fact]
-    public void Whole_nodes_keep_every_promise_under_random_faults() => RunSeeds(Number("SPM_SEED", 1), (int)Number("SPM_SEEDS", 100));
+    public void Whole_nodes_keep_every_promise_under_random_faults() => RunSeeds(Number("SPM_SEED", 1), (int)Number("SPM_SEEDS", 4));
 
     [Fact]
-    public void Quick_takeover_and_fencing_keep_every_promise_under_false_suspicions() => RunSeeds(1, 40, quick: true);
+    [Trait("sweep", "sim")]
+    public void Quick_takeover_and_fencing_keep_every_promise_under_false_suspicions() =>
+        RunSeeds(1, Sweep.Count(sample: 2, whole: 40), quick: true);
 
     [Fact(Explicit = true)]
     [Trait("suite", "sim")]
@@ -20,7 +22,7 @@ public class SeedTests(ITestOutputHelper output)
     /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
     [Fact]
     [Trait("suite", "sim")]
-    public void Five_hundred_more_seeds_keep_every_promise() => RunSeeds(101, 500);
+    public void The_rest_of_six_hundred_seeds_keep_every_promise() => RunSeeds(5, 596);
 
     [Fact(Explicit = true)]
     [Trait("suite", "sim")]
@@ -52,6 +54,7 @@ public class SeedTests(ITestOutputHelper output)
     [InlineData(3004465ul, "a map that could not be cleared when its host came back was never looked at again, and a creation stayed open with it")]
     // `VolumeActivatorTests.A_deactivation_that_the_storage_cut_short_is_ended_by_the_node`
     [InlineData(1001109ul, "a deactivation whose last write arrived and failed held a slot for a volume that was deleted meanwhile, and no volume was created any more")]
+    [Trait("suite", "sim")]
     public void A_seed_that_once_found_a_bug_still_holds(ulong seed, string what)
     {
         output.WriteLine(what);
@@ -61,8 +64,9 @@ public class SeedTests(ITestOutputHelper output)
     [Fact]
     public void The_same_seed_gives_the_same_trace_twice()
     {
-        Assert.Equal(Trace(7), Trace(7));
-        Assert.NotEqual(Trace(7), Trace(8));
+        var first = Trace(7);
+        Assert.Equal(first, Trace(7));
+        Assert.NotEqual(first, Trace(8));
 
         static string Trace(ulong seed)
         {
@@ -73,10 +77,12 @@ public class SeedTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void Three_hosts_under_random_faults_never_lead_at_once()
     {
         var grants = 0;
-        for (var seed = 1000ul; seed < 1200; seed++)
+        var seeds = Sweep.Count(sample: 20, whole: 200);
+        for (var seed = 1000ul; seed < 1000 + (ulong)seeds; seed++)
         {
             var world = new World(3, seed, releaseOneIn: seed % 3 == 0 ? 20 : int.MaxValue);
             FaultPlan.Of(world).Run(TimeSpan.FromSeconds(100));
@@ -84,22 +90,24 @@ public class SeedTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{grants} epochs written");
-        Assert.True(grants > 200);
+        Assert.True(grants > seeds);
     }
 
     /// Without a watchdog a write that hangs in the kernel may land late; that only one host acknowledges must hold all the same.
     [Fact]
+    [Trait("sweep", "sim")]
     public void Without_a_watchdog_still_only_one_host_may_write_at_any_moment()
     {
         var late = 0;
-        for (var seed = 1000ul; seed < 1100; seed++)
+        var seeds = Sweep.Count(sample: 10, whole: 100);
+        for (var seed = 1000ul; seed < 1000 + (ulong)seeds; seed++)
         {
             var world = new World(2, seed, new(TimeSpan.FromSeconds(1), TimeSpan.Zero), releaseOneIn: 40);
             FaultPlan.Of(world).Run(TimeSpan.FromSeconds(100));
             late += world.LateWrites;
         }
 
-        output.WriteLine($"{late} late writes in 100 seeds");
+        output.WriteLine($"{late} late writes in {seeds} seeds");
     }
 
     private void RunSeeds(ulong first, int count, bool quick = false)

@@ -32,7 +32,7 @@ sealed class TestCommand(params TestNode[] domains)
         TestNode[] domains, Func<Task> prepare, Func<WorkflowContext, Task> operation, Func<Task> check,
         Func<Task>? checkInterrupted = null)
     {
-        for (var point = 1; ; point++)
+        for (var point = 1; ; point += Sweep.Stride(19))
         {
             await Task.WhenAll(domains.Select(node => node.ResetAsync()));
             await prepare();
@@ -54,7 +54,7 @@ sealed class TestCommand(params TestNode[] domains)
             }
             if (!command.IsKilled)
             {
-                TestContext.Current.TestOutputHelper?.WriteLine($"{point - 1} interruptions");
+                TestContext.Current.TestOutputHelper?.WriteLine($"the operation completed before point {point}");
                 Assert.True(point > 3, "the operation has hardly any requests");
                 return;
             }

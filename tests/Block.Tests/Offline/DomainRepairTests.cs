@@ -23,12 +23,13 @@ public sealed class DomainRepairTests
 
     [Theory]
     [MemberData(nameof(Damage))]
+    [Trait("sweep", "sim")]
     public async Task R49_every_disk_returns_wherever_the_repair_is_killed(string regions, bool withGarbage)
     {
         var pool = await RepairFixture.CreateAsync();
         var damaged = await pool.DamageAsync(regions, withGarbage);
         var archive = regions.Contains("slots") ? await RepairFixture.ArchiveAsync(pool.Lun) : pool.Outdated;
-        for (var (writes, died) = (0, true); died; writes++)
+        for (var (writes, died) = (0, true); died; writes += Sweep.Stride(31))
         {
             var killed = damaged.Copy();
             killed.DiesAfter = withGarbage ? writes : null;

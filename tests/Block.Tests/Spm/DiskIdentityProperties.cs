@@ -15,10 +15,11 @@ public sealed class DiskIdentityProperties
     IReadOnlyList<VolumeReply> before = [], after = [];
     int names;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 4)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Sweep.Count(sample: 1, whole: 4))];
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("sweep", "sim")]
     public async Task Operations_keep_the_identity_of_every_disk_and_delete_only_what_they_name(int seed)
     {
         (pool, _, _) = await TestPool.LeadAsync();

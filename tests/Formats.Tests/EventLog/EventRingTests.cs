@@ -123,6 +123,7 @@ public class EventRingTests
     }
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void Whoever_knows_the_end_sees_news_by_looking_at_a_few_places() =>
         Forall.Of(
             from size in Gen.Elements(512, 4096)
@@ -152,7 +153,7 @@ public class EventRingTests
                 bool HasNews() => EventRing.NextBlockRanges(known.EndBytes)
                     .Any(place => disk.Find(place.OffsetBytes, place.LengthBytes).Any(block => block.Number > known.Last));
             },
-            cases: 60);
+            cases: Sweep.Count(sample: 10, whole: 60));
 
     [Fact]
     public void No_bytes_whatever_break_a_reading()

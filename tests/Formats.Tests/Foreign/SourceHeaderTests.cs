@@ -202,12 +202,13 @@ public sealed class SourceHeaderTests
     [InlineData(DiskFormat.Qcow2)]
     [InlineData(DiskFormat.Vpc)]
     [InlineData(DiskFormat.Vmdk)]
+    [Trait("sweep", "sim")]
     public async Task Whatever_bytes_a_file_has_it_is_whole_or_refused(DiskFormat format)
     {
         var random = new Random(7);
         byte[][] seeds = [Vmdk("monolithicSparse"), Vmdk("streamOptimized"), DynamicVhd(4, type: 3), MemoryImage.Fixture("busy").Bytes];
         int[] fields = [8, 12, 20, 44, 56, 77, 25 * Sector, 26 * Sector];
-        for (var round = 0; round < 4000; round++)
+        for (var round = 0; round < Sweep.Count(sample: 400, whole: 4000); round++)
         {
             var bytes = (byte[])seeds[round % seeds.Length].Clone();
             for (var changes = random.Next(1, 6); changes > 0; changes--)

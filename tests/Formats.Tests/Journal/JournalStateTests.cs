@@ -28,6 +28,7 @@ public class JournalStateTests
     }
 
     [Fact]
+    [Trait("suite", "sim")]
     public void However_many_ask_the_state_stays_bounded_and_its_records_make_it_again()
     {
         var state = new JournalState();

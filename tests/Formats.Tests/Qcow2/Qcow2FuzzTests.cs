@@ -47,12 +47,13 @@ public class Qcow2FuzzTests
     }
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void Each_byte_of_a_header_may_be_anything()
     {
         foreach (var name in Names)
         {
             var original = MemoryImage.Fixture(name).Bytes;
-            for (var at = 4; at < 128; at++)
+            for (var at = 4; at < 128; at += Sweep.Stride(7))
             {
                 foreach (var value in new byte[] { 0, 1, 0x7F, 0x80, 0xFF })
                 {

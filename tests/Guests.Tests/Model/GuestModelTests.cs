@@ -10,9 +10,10 @@ public sealed class GuestModelTests
     public static TheoryData<string> Mutants => [.. GuestMutants.All.Select(mutant => mutant.Name)];
 
     [Fact]
+    [Trait("sweep", "sim")]
     public void The_rules_for_registered_guests_hold_in_random_walks()
     {
-        var (first, count) = (Setting("SPM_SEED", 1), Setting("SPM_SEEDS", 12));
+        var (first, count) = (Setting("SPM_SEED", 1), Sweep.Seeds(sample: 1, whole: 12));
         var violations = Enumerable.Range(first, count).Select(seed => GuestWalk.Run((ulong)seed, Steps)).OfType<string>().ToList();
         Assert.True(violations.Count == 0, string.Join('\n', violations));
     }
@@ -21,7 +22,7 @@ public sealed class GuestModelTests
     public void Every_mutant_finds_its_text_in_the_sources() => Assert.All(GuestMutants.All, mutant =>
         Assert.Equal(2, File.ReadAllText(Path.Combine(Clone.Root, mutant.Project, mutant.File)).Split(mutant.Old).Length));
 
-    /// <summary>Compiles the mutant, and runs the default tier's walks with it.</summary>
+    /// <summary>Compiles the mutant, and runs the walks with it.</summary>
     [Theory(Explicit = true), MemberData(nameof(Mutants))]
     [Trait("suite", "sim")]
     public void The_walks_find_each_broken_rule(string name)

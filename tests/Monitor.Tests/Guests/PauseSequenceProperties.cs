@@ -13,13 +13,14 @@ public sealed class PauseSequenceProperties
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("sweep", "sim")]
     public void Each_pause_is_judged_by_its_own_cause(bool isBorrowed, bool areFiles) => Holds.ForAll(Gen.Choose(0, int.MaxValue), seed =>
     {
         var random = new Random(seed);
         using var world = new PausedWorld(isBorrowed, areFiles, random);
         for (var incident = 0; incident < 6 && !world.IsKilled; incident++)
             Incident(world, random);
-    }, tests: 8);
+    }, tests: Sweep.Count(sample: 2, whole: 8));
 
     private static void Incident(PausedWorld world, Random random)
     {

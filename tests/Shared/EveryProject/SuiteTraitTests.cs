@@ -19,9 +19,10 @@ public sealed class SuiteTraitTests
         Assert.Empty(tests.Where(test => test.Suites.Count > 1).Select(test => test.Method.Name));
         // The soak takes a test's tools from its suite, and `dotnet test` would report one without a suite as skipped.
         Assert.All(tests.Where(test => test.Suites is []), test => Assert.False(test.Method.GetCustomAttribute<FactAttribute>()!.Explicit));
-        Assert.Equal(listed.Order(), tests.SelectMany(test => test.Suites).Distinct().Order());
+        var sweeps = tests.SelectMany(test => SuitesOf(test.Method.DeclaringType!, "sweep").Concat(SuitesOf(test.Method, "sweep")));
+        Assert.Equal(listed.Order(), tests.SelectMany(test => test.Suites).Union(sweeps).Order());
     }
 
-    static IEnumerable<string> SuitesOf(MemberInfo member) =>
-        member.GetCustomAttributes<TraitAttribute>().Where(trait => trait.Name == "suite").Select(trait => trait.Value);
+    static IEnumerable<string> SuitesOf(MemberInfo member, string name = "suite") =>
+        member.GetCustomAttributes<TraitAttribute>().Where(trait => trait.Name == name).Select(trait => trait.Value);
 }

@@ -14,10 +14,11 @@ public class CrashTests(ITestOutputHelper output)
     [InlineData("extend cow", true)]
     [InlineData("extend raw", false)]
     [InlineData("extend raw", true)]
+    [Trait("sweep", "sim")]
     public void Wherever_the_SPM_dies_the_operation_is_done_or_never_happened_and_its_caller_learns_which(string operation, bool isReset)
     {
         var (done, undone) = (0, 0);
-        for (var write = 1; ; write++)
+        for (var write = 1; ; write += Sweep.Stride(5))
         {
             var world = new CrashWorld(operation, seed: 4000 + (ulong)write);
             var acknowledged = world.DieAt(write, isReset);

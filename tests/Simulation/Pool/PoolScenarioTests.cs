@@ -33,10 +33,11 @@ public class PoolScenarioTests(ITestOutputHelper output)
 
     /// A silence was noticed only at the follower's own next renewal, 2 T + 0.5 s late: over the bound for one crash in a hundred.
     [Fact]
+    [Trait("sweep", "sim")]
     public void However_a_crash_falls_between_two_renewals_the_failover_stays_a_second_below_the_bound()
     {
         List<TimeSpan> took = [];
-        for (var seed = 200ul; seed < 240; seed++)
+        for (var seed = 200ul; seed < 200 + (ulong)Sweep.Count(sample: 4, whole: 40); seed++)
         {
             var world = new PoolWorld(3, seed);
             new PoolClient(world, volumes: 1).Begin();
@@ -94,9 +95,10 @@ public class PoolScenarioTests(ITestOutputHelper output)
 
     /// A hypervisor paused its machine between two commits. By its own clock it is SPM still, and no timer of it can know better: R25's look at the disk can.
     [Fact]
+    [Trait("sweep", "sim")]
     public void An_SPM_whose_clocks_all_stood_still_commits_nothing_after_another_took_its_place()
     {
-        for (var seed = 30ul; seed < 50; seed++)
+        for (var seed = 30ul; seed < 30 + (ulong)Sweep.Count(sample: 2, whole: 20); seed++)
         {
             var world = new PoolWorld(3, seed);
             new PoolClient(world, volumes: 4).Begin();
@@ -124,10 +126,12 @@ public class PoolScenarioTests(ITestOutputHelper output)
 
     /// Kills and sleeps of whoever leads, one after another, while a client keeps asking.
     [Fact]
+    [Trait("sweep", "sim")]
     public void Through_random_deaths_and_sleeps_what_was_acknowledged_stays()
     {
         var acknowledged = 0;
-        for (var seed = 100ul; seed < 112; seed++)
+        var seeds = Sweep.Count(sample: 2, whole: 12);
+        for (var seed = 100ul; seed < 100 + (ulong)seeds; seed++)
         {
             var world = new PoolWorld(3, seed);
             new PoolClient(world, volumes: 4).Begin();
@@ -143,7 +147,7 @@ public class PoolScenarioTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{acknowledged} acknowledgements kept");
-        Assert.True(acknowledged > 1000);
+        Assert.True(acknowledged > 84 * seeds);
     }
 
     [Fact]

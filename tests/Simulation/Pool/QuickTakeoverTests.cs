@@ -7,10 +7,11 @@ namespace OvirtSpm.Simulation.Pool;
 /// <summary>Failover at the default timeouts, on the simulation's clock.</summary>
 public sealed class QuickTakeoverTests
 {
-    public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
+    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, Sweep.Count(sample: 1, whole: 10)).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("sweep", "sim")]
     public void R33_a_killed_SPM_that_restarts_after_a_second_serves_within_four(ulong seed)
     {
         var world = Settled(Proven with { Hosts = seed % 2 == 0 ? 1 : 3 }, seed);
@@ -34,6 +35,7 @@ public sealed class QuickTakeoverTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("sweep", "sim")]
     public void A_dead_SPM_is_deposed_within_six_seconds_and_the_interim_lasts_until_it_is_proven_dead(ulong seed)
     {
         var world = Settled(Quick, seed);

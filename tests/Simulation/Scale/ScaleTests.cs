@@ -9,6 +9,7 @@ public class ScaleTests(ITestOutputHelper output)
     private static readonly double SanlockBytesPerSecond = (ScaleWorld.Area + 512) / 20.0;
 
     [Fact]
+    [Trait("suite", "sim")]
     public void A_lockspace_of_250_hosts_is_renewed_with_a_third_of_what_sanlock_reads() => Measure(250, 0.33);
 
     /// Every sector is in use, so every host has to read them all; nearly 2 GiB of buffers in this one process.

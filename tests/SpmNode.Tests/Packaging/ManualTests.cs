@@ -44,7 +44,8 @@ public sealed partial class ManualTests
                 source "$1/spm" || exit 1
                 spm() { :; }
                 while read -r line; do
-                    COMP_WORDS=($line '') COMP_CWORD=$(wc -w <<<"$line")
+                    COMP_WORDS=($line '')
+                    COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
                     _spm && echo "${COMPREPLY[*]}"
                 done <"$1/typed"
                 """;

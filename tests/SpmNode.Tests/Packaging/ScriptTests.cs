@@ -31,7 +31,7 @@ public sealed class ScriptTests
     [Theory]
     [InlineData("docs/volumes.md", "")]
     [InlineData("docker/alerts.yml", "product")]
-    [InlineData("src/Monitor/Guests/GuestWatch.cs", "guests lab-block lab-maps libvirt proxmox")]
+    [InlineData("src/Monitor/Guests/GuestWatch.cs", "guests lab-block lab-maps libvirt proxmox sim")]
     [InlineData("tests/Lab/IscsiTests.cs", "lab-paths")]
     [InlineData("tests/Interop/SmokeTests.cs", "")]
     [InlineData("tests/SanlockInterop/Sanlock.cs", "sanlock")]

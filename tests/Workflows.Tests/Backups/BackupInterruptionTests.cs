@@ -90,6 +90,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("sweep", "workflows")]
     public async Task A_backup_never_leaves_an_archive_that_cannot_be_restored(bool isRunning)
     {
         Directory.Move(world.Backups, world.At("first"));
@@ -118,6 +119,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("sweep", "workflows")]
     public Task A_disk_is_restored_in_place_whether_or_not_it_still_exists(bool isGone) => TestCommand.InterruptEverywhereAsync(world.Nodes,
         prepare: async () =>
         {
@@ -150,6 +152,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
         });
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public Task A_restored_guest_has_each_disk_once() => TestCommand.InterruptEverywhereAsync(world.Nodes, PrepareAsync,
         async context =>
         {
@@ -170,6 +173,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
         });
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public Task A_guest_cannot_start_on_a_mixture_and_its_previous_disks_are_kept()
     {
         var wasComplete = false;

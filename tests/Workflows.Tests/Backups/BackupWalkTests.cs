@@ -16,8 +16,7 @@ public sealed class BackupWalkTests : IAsyncLifetime
     BackupWorld world = null!;
     Random random = null!;
 
-    public static TheoryData<int> Seeds =>
-        [.. Enumerable.Range(1, int.TryParse(Environment.GetEnvironmentVariable("SPM_SEEDS"), out var count) ? count : 4)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Sweep.Seeds(sample: 1, whole: 4))];
 
     public async ValueTask InitializeAsync() => world = await BackupWorld.StartAsync();
 
@@ -25,6 +24,7 @@ public sealed class BackupWalkTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("sweep", "workflows")]
     public async Task H13_and_H14_hold(int seed)
     {
         random = new Random(seed);

@@ -11,6 +11,7 @@ public sealed class ChainInterruptionTests
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("sweep", "workflows")]
     public async Task A_clone_leaves_one_copy_and_no_temporary_snapshot(bool isRunning, bool hasRequestId)
     {
         await using var node = await TestNode.StartAsync();
@@ -54,6 +55,7 @@ public sealed class ChainInterruptionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("sweep", "workflows")]
     public async Task A_compaction_keeps_the_content_and_leaves_no_temporary_snapshot(bool isRunning)
     {
         await using var node = await TestNode.StartAsync();
@@ -79,6 +81,7 @@ public sealed class ChainInterruptionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("sweep", "workflows")]
     public async Task A_collapse_merges_every_layer(bool isRunning)
     {
         await using var node = await TestNode.StartAsync();

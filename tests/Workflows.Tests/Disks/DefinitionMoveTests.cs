@@ -8,6 +8,7 @@ public sealed class DefinitionMoveTests
     static readonly Guid Guest = Guid.NewGuid();
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task An_interrupted_move_of_a_record_never_leaves_two_that_can_start_the_guest()
     {
         await using var source = await TestNode.StartAsync(1);

@@ -28,6 +28,7 @@ public sealed class DeviceDrainTests
     }
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task An_interrupted_drain_of_a_LUN_is_completed_by_repeating_it()
     {
         await using var node = await TestNode.StartAsync();

@@ -7,6 +7,7 @@ namespace OvirtSpm.Workflows.Tests.Disks;
 public sealed class MoveInterruptionTests
 {
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task A_move_ends_with_the_whole_chain_in_the_target_and_libvirt_updated()
     {
         await using var source = await TestNode.StartAsync(1);
@@ -41,6 +42,7 @@ public sealed class MoveInterruptionTests
     }
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task A_drain_ends_with_a_closed_and_empty_domain_and_libvirt_updated()
     {
         await using var source = await TestNode.StartAsync(1);

@@ -117,6 +117,7 @@ public sealed class EvacuationTests
     }
 
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task An_interrupted_evacuation_is_completed_by_repeating_it()
     {
         await using var pool = await Pool.StartAsync();

@@ -7,6 +7,7 @@ namespace OvirtSpm.Workflows.Tests.Imports;
 public sealed class TemplateImportTests
 {
     [Fact]
+    [Trait("sweep", "workflows")]
     public async Task An_interrupted_import_with_a_UUID_is_completed_by_repeating_it()
     {
         await using var node = await TestNode.StartAsync();

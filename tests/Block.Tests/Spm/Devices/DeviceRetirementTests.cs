@@ -16,9 +16,10 @@ namespace OvirtSpm.Block.Tests.Spm.Devices;
 public sealed class DeviceRetirementTests
 {
     [Fact]
+    [Trait("sweep", "sim")]
     public async Task Wherever_the_SPM_dies_the_disk_is_whole_and_the_next_one_retires_the_LUN()
     {
-        for (var (writes, died) = (0, true); died; writes++)
+        for (var (writes, died) = (0, true); died; writes += Sweep.Stride(7))
         {
             var pool = await LeadAsync();
             pool.Luns[0].DiesAfter = pool.Luns[0].Writes + writes;

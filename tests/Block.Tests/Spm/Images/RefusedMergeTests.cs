@@ -65,9 +65,10 @@ public sealed class RefusedMergeTests
     [Theory]
     [InlineData("commit")]
     [InlineData("name")]
+    [Trait("sweep", "sim")]
     public async Task An_SPM_that_dies_while_it_takes_one_back_leaves_a_disk_that_reads_as_before(string step)
     {
-        for (var after = 0; ; after++)
+        for (var after = 0; ; after += Sweep.Stride(7))
         {
             var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
             await MakeChainAsync(term);

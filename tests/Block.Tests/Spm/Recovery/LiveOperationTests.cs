@@ -26,10 +26,11 @@ public sealed class LiveOperationTests
     [InlineData("stopped snapshot", "db db@c db@b db@a, log log@c")]
     [InlineData("stopped pull", "db db@a, log")]
     [InlineData("revert", "db db@a, log")]
+    [Trait("sweep", "sim")]
     public async Task Wherever_the_SPM_dies_the_verdict_decides(string operation, string after)
     {
         HashSet<string> outcomes = [];
-        for (var (writes, dies) = (0, true); dies; writes++)
+        for (var (writes, dies) = (0, true); dies; writes += Sweep.Stride(7))
         {
             var dying = await TestDomain.LeadAsync((await prepared.Value).Copy(), epoch: 3);
             dying.Lun.DiesAfter = dying.Lun.Writes + writes;
