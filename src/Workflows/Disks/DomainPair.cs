@@ -60,7 +60,8 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         if (there.Value?.Any(other => other.Alias == name && other.Image != top.Image) == true)
         {
             throw Refusal.Conflict($"disk '{name}' was not moved: a disk with that name already exists in domain '{targetName}'. "
-                + "Rename one of them with 'spm disk rename', or use 'spm volume move', which allows a duplicate.").Because(UniqueNames.InUse);
+                + "Rename one of them with 'spm disk rename', or use 'spm volume move', which allows a duplicate.")
+                .Because(UniqueNames.InUse);
         }
     }
 
