@@ -3,47 +3,86 @@ using OvirtSpm.LvmMetadata.OnDisk;
 
 namespace OvirtSpm.LvmMetadata.Store;
 
-/// <summary>Reads one metadata copy: header, text, and the header again.</summary>
+/// <summary>Reads the metadata copies of one device: first their headers, and then the texts that those point to.</summary>
 internal static class CopyReader
 {
-    /// <summary>
-    /// How often to retry when a commit overlaps the read. Commits are at least about a millisecond apart, and a read usually takes less.
-    /// </summary>
+    /// <summary>How often to start again when commits go round the whole ring, which holds at least eight texts, during one read.</summary>
     private const int MaxAttempts = 16;
 
+    /// <summary>How often to read headers that disagree. They do so for a few requests of each commit, which costs a second text.</summary>
+    private const int HeaderAttempts = 3;
+
     /// <param name="known">A text already parsed, so that the second copy of the same bytes is not parsed again.</param>
-    public static async ValueTask<CopyRead> ReadAsync(IPvArea pv, DiskArea area, CopyRead? known)
+    /// <param name="verifiesAll">False to omit a text whose header has the size and checksum of one that this call has read.</param>
+    /// <returns>One result for each area.</returns>
+    public static async ValueTask<List<CopyRead>> ReadAsync(IPvArea pv, IReadOnlyList<DiskArea> areas, CopyRead? known, bool verifiesAll)
     {
-        if (area.OffsetBytes % pv.SectorSize != 0 || area.SizeBytes < 2 * MdaHeader.Bytes || area.OffsetBytes > pv.SizeBytes - area.SizeBytes)
+        var headers = await ReadHeadersAsync(pv, [.. areas.Where(area => Fits(pv, area))]);
+        List<CopyRead> copies = [];
+        foreach (var area in areas)
         {
-            return CopyRead.Bad(new CopyState.BadHeader(
-                $"the label places a metadata area of {area.SizeBytes} bytes at byte {area.OffsetBytes}, which does not fit on the " +
-                $"device of {pv.SizeBytes} bytes"));
+            if (!headers.TryGetValue(area, out var header))
+            {
+                copies.Add(CopyRead.Bad(new CopyState.BadHeader(
+                    $"the label places a metadata area of {area.SizeBytes} bytes at byte {area.OffsetBytes}, which does not fit on the " +
+                    $"device of {pv.SizeBytes} bytes")));
+            }
+            else if (!verifiesAll && known?.Location is { } verified && header.NamesSameTextAs(verified))
+            {
+                copies.Add(known with { Location = header.Header.Committed });
+            }
+            else
+            {
+                copies.Add(await ReadCopyAsync(pv, area, header, known));
+                known = copies[^1].Group is null ? known : copies[^1];
+            }
         }
-        var sector = DiskMemory.Rent(Math.Max(MdaHeader.Bytes, pv.SectorSize));
-        var first = await HeaderRead.ReadAsync(pv, area, sector);
-        CopyRead? doubtful = null;
+        return copies;
+    }
+
+    private static bool Fits(IPvArea pv, DiskArea area) =>
+        area.OffsetBytes % pv.SectorSize == 0 && area.SizeBytes >= 2 * MdaHeader.Bytes && area.OffsetBytes <= pv.SizeBytes - area.SizeBytes;
+
+    private static async ValueTask<Dictionary<DiskArea, HeaderRead>> ReadHeadersAsync(IPvArea pv, List<DiskArea> areas)
+    {
+        Dictionary<DiskArea, HeaderRead> headers = [];
+        for (var attempt = 0; attempt < HeaderAttempts; attempt++)
+        {
+            foreach (var area in areas)
+            {
+                headers[area] = await HeaderRead.ReadAsync(pv, area);
+            }
+            if (headers.Values.Where(header => header.NamesText).DistinctBy(header => header.Header.Committed.Crc).Count() < 2)
+            {
+                break;
+            }
+        }
+        return headers;
+    }
+
+    private static async ValueTask<CopyRead> ReadCopyAsync(IPvArea pv, DiskArea area, HeaderRead header, CopyRead? known)
+    {
+        var isDoubtful = false;
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var read = await ReadOnceAsync(pv, area, first, known);
-            // A read that races with a writer may be torn. Require an unchanged header, and report damage only if it is seen twice.
-            var again = await HeaderRead.ReadAsync(pv, area, sector);
-            var moved = again.Error != first.Error || again.Header.Committed != first.Header.Committed;
-            first = again;
-            if (moved)
+            var read = await ReadOnceAsync(pv, area, header, known);
+            // R56: the checksum proves that this is the text that the header pointed to, whatever has been committed since.
+            if (read.State is not (CopyState.BadHeader or CopyState.BadText))
             {
-                doubtful = null;
-                continue;
-            }
-            if (read.State is not (CopyState.BadHeader or CopyState.BadText) || doubtful is not null)
-            {
-                DiskMemory.Return(sector);
                 return read;
             }
-            doubtful = read;
+            // A read that races with a writer may be torn. Report damage only if it is seen twice under an unchanged header.
+            var again = await HeaderRead.ReadAsync(pv, area);
+            var moved = again.Error != header.Error || again.Header.Committed != header.Header.Committed;
+            if (isDoubtful && !moved)
+            {
+                return read;
+            }
+            (header, isDoubtful) = (again, !moved);
         }
-        return CopyRead.Bad(new CopyState.BadHeader(
-            $"the header changed {MaxAttempts} times while its text was being read; another program may be writing it continuously"));
+        throw new IOException(
+            $"{pv.Name}: the metadata was overwritten {MaxAttempts} times while it was being read: this host reads much more slowly " +
+            "than another one writes. Check this host's paths to the storage, and try again.");
     }
 
     private static async ValueTask<CopyRead> ReadOnceAsync(IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known)

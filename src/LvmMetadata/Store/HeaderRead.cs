@@ -7,6 +7,21 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// <param name="Header">Meaningless unless there is no error.</param>
 internal readonly record struct HeaderRead(HeaderError Error, MdaHeader Header)
 {
+    /// <summary>The header is valid, and points to a text that is in use.</summary>
+    public bool NamesText => Error == HeaderError.None && Header.Committed is { IsEmpty: false, IsIgnored: false };
+
+    /// <summary>Compares the size and checksum, because each copy has the text at an offset of its own.</summary>
+    public bool NamesSameTextAs(TextLocation other) =>
+        NamesText && Header.Committed.SizeBytes == other.SizeBytes && Header.Committed.Crc == other.Crc;
+
+    public static async ValueTask<HeaderRead> ReadAsync(IPvArea pv, DiskArea area)
+    {
+        var buffer = DiskMemory.Rent(Math.Max(MdaHeader.Bytes, pv.SectorSize));
+        var read = await ReadAsync(pv, area, buffer);
+        DiskMemory.Return(buffer);
+        return read;
+    }
+
     public static async ValueTask<HeaderRead> ReadAsync(IPvArea pv, DiskArea area, Memory<byte> buffer)
     {
         // Read one sector: 512 bytes or 4 KiB.

@@ -12,9 +12,12 @@ public static class MetadataReader
     /// Allow physical volumes other than the first to be omitted. In oVirt's layout their metadata areas are ignored; the caller is
     /// responsible for checking their extents.
     /// </param>
+    /// <param name="verifiesAll">
+    /// False to read a text only once if several headers have its size and checksum. Damage to the other copies' texts is then missed.
+    /// </param>
     /// <exception cref="IOException">A device failed.</exception>
     public static async ValueTask<VolumeGroupRead> ReadAsync(
-        IReadOnlyList<IPvArea> pvs, MetadataVersion? notBelow = null, bool othersElsewhere = false)
+        IReadOnlyList<IPvArea> pvs, MetadataVersion? notBelow = null, bool othersElsewhere = false, bool verifiesAll = true)
     {
         var reports = new List<CopyReport>();
         var groups = new List<VolumeGroup?>();
@@ -30,9 +33,9 @@ public static class MetadataReader
                 problems.Add(problem);
                 continue;
             }
-            foreach (var area in label.MetadataAreas)
+            var copies = await CopyReader.ReadAsync(pvs[index], label.MetadataAreas, known, verifiesAll);
+            foreach (var (area, read) in label.MetadataAreas.Zip(copies))
             {
-                var read = await CopyReader.ReadAsync(pvs[index], area, known);
                 known = read.Group is null ? known : read;
                 groups.Add(read.Group);
                 var text = read.Text.Length > 0 && read.Text.Span[^1] == 0 ? read.Text[..^1] : read.Text;
@@ -44,7 +47,7 @@ public static class MetadataReader
         if (problems.Count > 0 && labels is [{ MetadataAreas: [_, var second] }, ..] && await PvScan.HasMovedAsync(pvs[0], second))
         {
             // R42: the copy was moved during this read, and its old location may already belong to a volume.
-            return await ReadAsync(pvs, notBelow, othersElsewhere);
+            return await ReadAsync(pvs, notBelow, othersElsewhere, verifiesAll);
         }
         if (best is not null && notBelow is { } floor && best.Version < floor)
         {
@@ -64,6 +67,13 @@ public static class MetadataReader
             Labels = labels,
             WriteProblem = deviceProblems.Count == 0 ? null : string.Join("; ", deviceProblems),
         };
+    }
+
+    /// <summary>R56: reads once more if a copy is stale, so that a commit in progress is not taken for a fault.</summary>
+    public static async ValueTask<VolumeGroupRead> SettleAsync(Func<ValueTask<VolumeGroupRead>> read)
+    {
+        var first = await read();
+        return first.StaleCopy is null ? first : first.SettledBy(await read());
     }
 
     /// <summary>Reads only the headers, and returns true if any differs from <paramref name="known"/>.</summary>
@@ -86,9 +96,7 @@ public static class MetadataReader
         {
             return false;
         }
-        var buffer = DiskMemory.Rent(Math.Max(MdaHeader.Bytes, pv.SectorSize));
-        var read = await HeaderRead.ReadAsync(pv, new DiskArea(copy.AreaOffsetBytes, copy.AreaSizeBytes), buffer);
-        DiskMemory.Return(buffer);
+        var read = await HeaderRead.ReadAsync(pv, new DiskArea(copy.AreaOffsetBytes, copy.AreaSizeBytes));
         return copy.Location is { } location
             ? read.Error != HeaderError.None || read.Header.Committed != location
             : read.Error == HeaderError.None;

@@ -21,7 +21,7 @@ public static class TextSalvage
     public static async Task<List<SalvagedText>> SearchAsync(IPvArea pv, DiskArea area)
     {
         List<SalvagedText> found = [];
-        var copy = await CopyReader.ReadAsync(pv, area, known: null);
+        var copy = (await CopyReader.ReadAsync(pv, [area], known: null, verifiesAll: true))[0];
         var committedAt = area.OffsetBytes + copy.Location?.OffsetBytes;
         if (copy.Group is { } committed)
         {
