@@ -45,6 +45,12 @@ internal sealed class MetadataCheck
     /// <summary>Told when another group becomes the newest: before, after.</summary>
     public Action<VolumeGroup, VolumeGroup>? Changed { get; set; }
 
+    /// <summary>Told when a text has reached every copy.</summary>
+    public Action? Completed { get; set; }
+
+    /// <inheritdoc cref="complete"/>
+    public MetadataVersion Complete => complete;
+
     /// <summary>Headers of an older epoch that landed over a newer one.</summary>
     public int LateHeaders { get; private set; }
 
@@ -162,6 +168,7 @@ internal sealed class MetadataCheck
         if (stock.Count == images.Length && stock.Min(i => i.Group!.Version) is var everywhere && everywhere > complete)
         {
             complete = everywhere;
+            Completed?.Invoke();
         }
     }
 

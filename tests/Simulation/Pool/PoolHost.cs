@@ -64,6 +64,9 @@ internal sealed class PoolHost
     /// <summary>Each life of its program has another one.</summary>
     public TimeProvider? Clock { get; private set; }
 
+    /// <summary>The domain as its present process has opened it.</summary>
+    public PoolDomain? Domain { get; private set; }
+
     /// <summary>R55: its access to the volume of an upload.</summary>
     public DelegatedLun? Delegated { get; private set; }
 
@@ -284,7 +287,7 @@ internal sealed class PoolHost
         var clock = new SimClock(world.Scheduler, life, clockOffset, clockRate, clocks);
         Watchdog.Begin(clock);
         var lun = new SimLun(Path, life) { Refused = OnLockRefused };
-        var domain = await PoolDomain.OpenAsync(lun);
+        var domain = Domain = await PoolDomain.OpenAsync(lun);
         var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, "sim");
         // C14: the forgotten machine starts with its saved host id just while its successor's node restarts.
         if (forgottenMachine is { } old && (await new HostRecordStore(domain).ReadAsync(Id)).Newest?.MachineId == machine

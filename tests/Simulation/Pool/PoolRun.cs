@@ -60,6 +60,11 @@ internal sealed class PoolRun
         var people = new PoolClient(World, volumes: 6, pause) { UsesVolumes = true, RacesDeletions = racesDeletions };
         people.Begin();
         faults.Begin(faulty);
+        if (World.Seed % 8 == 2)
+        {
+            new MetadataReaders(World, faulty).Begin();
+        }
+
         if (World.Options.HasHeartbeats)
         {
             new NetworkCuts(World).Begin(faulty, meanSeconds: 40);

@@ -8,7 +8,7 @@ static class DomainCheck
     public static async Task<CheckReport> RunAsync(ILun lun)
     {
         var findings = new List<Finding>();
-        var read = await lun.ReadGroupAsync();
+        var read = await MetadataReader.SettleAsync(() => lun.ReadGroupAsync());
         foreach (var copy in read.Copies)
         {
             findings.Add(new(copy.State is CopyState.Current or CopyState.Ignored, "metadata", copy.Describe()));

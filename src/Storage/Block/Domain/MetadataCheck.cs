@@ -10,7 +10,7 @@ static class MetadataCheck
     /// <param name="pvs">All devices of one volume group, which need not be a storage domain.</param>
     public static async Task<CheckReport> RunAsync(IReadOnlyList<IPvArea> pvs)
     {
-        var read = await MetadataReader.ReadAsync(pvs);
+        var read = await MetadataReader.SettleAsync(() => MetadataReader.ReadAsync(pvs));
         var findings = new List<Finding>();
         for (var i = 0; i < pvs.Count; i++)
         {

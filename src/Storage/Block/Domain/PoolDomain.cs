@@ -6,12 +6,14 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <remarks>R23: special volumes must not move while they are in use. <see cref="StorageDomain.MovedSince"/> detects a move.</remarks>
 sealed class PoolDomain : StorageDomain, IControlArea
 {
+    readonly SharedMetadataRead reads;
     volatile VolumeGroupRead? lastRead;
     VolumeGroupRead? lastMoveCheck;
 
     PoolDomain(ILun lun, VolumeGroup group, DomainMetadata description, PoolTags tags) : base(lun, group, description, tags)
     {
         Seen = new SeenMetadata(group);
+        reads = new SharedMetadataRead(lun, Seen);
         SlotCache = new SlotCache(this);
         Spm = Window(SpecialVolumes.Spm);
         SpmOffset = OffsetOf(SpecialVolumes.Spm);
@@ -116,18 +118,10 @@ sealed class PoolDomain : StorageDomain, IControlArea
 
     public SlotCache SlotCache { get; }
 
-    /// <summary>Reads the current metadata. If the headers have not changed since the last call, the cached text is returned.</summary>
-    /// <remarks>
-    /// The cache is safe because a header records its text's offset, length and checksum, and every commit writes both headers.
-    /// </remarks>
+    /// <inheritdoc cref="SharedMetadataRead.NextAsync"/>
     public async ValueTask<VolumeGroupRead> ReadMetadataAsync()
     {
-        if (lastRead is { Group: { } known } last && known.Version >= Seen.Newest && !await MetadataReader.PollAsync([Lun.Metadata], last))
-        {
-            await Lun.Others.DiscoverAsync(known);
-            return last;
-        }
-        var read = await Lun.ReadGroupAsync(Seen.Newest);
+        var read = await reads.NextAsync();
         if (read.Group is { } group)
         {
             await Lun.Others.DiscoverAsync(group);
@@ -137,7 +131,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
 
     /// <summary>R23: checks whether a special volume has moved since the domain was opened. Not thread-safe.</summary>
     /// <remarks>
-    /// Only another program moves special volumes, and its text has no epoch. The read therefore omits the version check of R5.
+    /// Only another program moves special volumes, and its text has no epoch. A text that R5 rejects is therefore read, too.
     /// </remarks>
     /// <returns>A description of what moved; null if nothing has, or if the metadata is unchanged since the last call.</returns>
     public async Task<string?> DetectMoveAsync()
@@ -146,7 +140,8 @@ sealed class PoolDomain : StorageDomain, IControlArea
         {
             return null;
         }
-        var read = lastMoveCheck = await Lun.ReadGroupAsync();
+        var shared = await reads.NextAsync();
+        var read = lastMoveCheck = shared.Group is null ? await Lun.ReadGroupAsync() : shared;
         return read.Group is { } group && group.Uuid == Group.Uuid ? MovedSince(group) : null;
     }
 

@@ -60,7 +60,8 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
             await (Devices is null ? Task.CompletedTask : CheckDevicesAsync(Devices));
             var rereadAll = rereadAt is not { } then || clock.GetElapsedTime(then) >= SlotInterval;
             if ((rereadAll || clock.GetElapsedTime(archivedAt) >= IntervalPerVolume * (last?.Slots.Count ?? 0))
-                && await domain.ReadMetadataAsync() is { Group: { } group, Problem: null } && group.Uuid == domain.Group.Uuid
+                && await MetadataReader.SettleAsync(domain.ReadMetadataAsync) is { Group: { } group, Problem: null }
+                && group.Uuid == domain.Group.Uuid
                 && (rereadAll || group.Version != last?.Group.Version))
             {
                 archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.UpdateAsync(domain, group, rereadAll)));

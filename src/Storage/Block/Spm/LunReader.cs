@@ -66,7 +66,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         return await DomainView.ReadAsync(domain, domain.Group);
     }
 
-    /// <summary>Reads the current volume group. A read that overlaps a commit is retried.</summary>
+    /// <summary>Reads the volume group as it was at some moment during the call (R56).</summary>
     /// <param name="only">The one volume that the caller is interested in; null for all.</param>
     public static async Task<DomainView> ViewAsync(PoolDomain domain, string? only = null) =>
         await ViewAsync(domain, await domain.ReadMetadataAsync(), only);
@@ -85,21 +85,11 @@ sealed class LunReader(ILun lun) : IStoragePool
     /// </exception>
     public static async Task<DomainView> SettledViewAsync(PoolDomain domain, TimeProvider clock, string? only = null)
     {
-        VolumeGroupRead? before = null;
-        for (var started = clock.GetTimestamp(); ;)
+        var read = await domain.ReadMetadataAsync();
+        // R56: the limit starts after the first read, which may take longer than that if the text is large.
+        var started = clock.GetTimestamp();
+        while (read.StaleCopy is { } stale)
         {
-            var read = await domain.ReadMetadataAsync();
-            if (read.Copies.FirstOrDefault(copy => copy.State is CopyState.Stale) is not { } stale)
-            {
-                return await ViewAsync(domain, read, only);
-            }
-            if (before?.Group is { } known && read.Group is { } now && known.Epoch == now.Epoch && known.Seqno < now.Seqno)
-            {
-                // Under a busy SPM, the copies rarely agree. However, it starts a commit only after the previous one has reached every
-                // copy, so the earlier read is safe.
-                return await ViewAsync(domain, before, only);
-            }
-            before = read;
             if (clock.GetElapsedTime(started) >= SettlingLimit)
             {
                 throw Refusal.Unavailable(
@@ -108,7 +98,9 @@ sealed class LunReader(ILun lun) : IStoragePool
                     "try again when there is an SPM ('spm status').");
             }
             await Task.Delay(SettlingPause, clock);
+            read = read.SettledBy(await domain.ReadMetadataAsync());
         }
+        return await ViewAsync(domain, read, only);
     }
 
     /// <inheritdoc cref="DomainView.AroundAsync"/>
