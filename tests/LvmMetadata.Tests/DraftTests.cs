@@ -73,7 +73,7 @@ public sealed class DraftTests
     }
 
     [Fact]
-    public async Task A_volume_grows_right_behind_its_end_first_then_where_it_fits_best()
+    public async Task A_volume_grows_right_behind_its_end_first_then_where_it_has_the_most_room()
     {
         var group = (await MetadataReader.ReadAsync(new FixtureFolder("f01-single-pv").Pvs())).Group!;
         var draft = new VolumeGroupDraft(group);
@@ -81,15 +81,15 @@ public sealed class DraftTests
         Assert.Equal(new EditOutcome.Done(6), draft.Extend("root", 6));
         Assert.Single(draft.Find("root")!.Segments);
         Assert.Equal(new EditOutcome.Done(20), draft.Extend("root", 20));
-        Assert.Equal([(0L, 12L), (13L, 8L)], draft.Find("root")!.Segments.Select(s => (s.Areas[0].StartExtent, s.ExtentCount)));
+        Assert.Equal([(0L, 12L), (38L, 8L)], draft.Find("root")!.Segments.Select(s => (s.Areas[0].StartExtent, s.ExtentCount)));
         var built = draft.Build(5, 1, TestClock.Now, "d", "h");
         Assert.Equal(
-            [new PvRange(0, 1048576, 12 * 4194304L), new PvRange(0, 1048576 + (13 * 4194304L), 8 * 4194304L)],
+            [new PvRange(0, 1048576, 12 * 4194304L), new PvRange(0, 1048576 + (38 * 4194304L), 8 * 4194304L)],
             VolumeMapping.Map(built, built.Find("root")!));
-        Assert.Equal([new PvRange(0, 1048576 + (12 * 4194304L) - 512, 512), new PvRange(0, 1048576 + (13 * 4194304L), 512)],
+        Assert.Equal([new PvRange(0, 1048576 + (12 * 4194304L) - 512, 512), new PvRange(0, 1048576 + (38 * 4194304L), 512)],
             VolumeMapping.Map(built, built.Find("root")!, (12 * 4194304L) - 512, 1024));
         var lines = string.Join('\n', DmTable.For(built, built.Find("root")!, _ => "7:0"));
-        Assert.Equal("0 98304 linear 7:0 2048\n98304 65536 linear 7:0 108544", lines);
+        Assert.Equal("0 98304 linear 7:0 2048\n98304 65536 linear 7:0 313344", lines);
         Assert.True(DmTable.TryParse(lines, out var parsed));
         Assert.Equal(DmTable.For(built, built.Find("root")!, _ => "7:0"), parsed);
         Assert.False(DmTable.TryParse("0 10 linear 7:0 5\n11 1 linear 7:0 9", out _));

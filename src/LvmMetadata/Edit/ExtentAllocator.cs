@@ -2,20 +2,20 @@ namespace OvirtSpm.LvmMetadata.Edit;
 
 /// <summary>Chooses the free extents for a volume, deterministically.</summary>
 /// <remarks>
-/// The allocator prefers the extents directly after the volume's last one, which add no segment. Next, it takes the smallest run that holds
-/// the rest, on the emptiest physical volume that has one; failing that, the largest runs in turn. If a growing volume needs a new segment
-/// and space is plentiful, it starts in the middle of a large run. At the start of the run it could block another growing volume, and every
-/// later extend of either would add a segment. 12,800 extends of ten volumes produce a 5 KB text, compared with 1.3 MB for pure best fit.
+/// A new volume gets the smallest run that holds it, on the emptiest physical volume that has one; failing that, the largest runs in turn.
+/// A growing volume prefers the extents directly after its last one, which add no segment. Otherwise it gets the run with the most room to
+/// grow further. If another volume ends directly before a run, the two share it: at the run's start, each would block the other with every
+/// extend. Small runs are left to merge with their neighbors. Volumes that grew in them would interleave, and their deletion would free
+/// only small runs again, until nearly every extent is a segment.
 /// </remarks>
 internal static class ExtentAllocator
 {
-    /// <summary>A run counts as plentiful if it has this many times the extents needed.</summary>
-    private const long RoomFactor = 16;
-
     /// <param name="growAt">Where the volume's last segment ends; null for a new volume.</param>
+    /// <param name="isVolumeEnd">Whether the last segment of any volume ends at a place.</param>
     /// <param name="after">The free space after the allocation.</param>
     /// <returns>Null if there are not enough free extents.</returns>
-    public static List<ExtentRun>? Plan(FreeSpace free, long needed, Placement? growAt, out FreeSpace after)
+    public static List<ExtentRun>? Plan(
+        FreeSpace free, long needed, Placement? growAt, Func<Placement, bool> isVolumeEnd, out FreeSpace after)
     {
         after = free;
         if (needed > free.AllocatableExtents)
@@ -27,13 +27,9 @@ internal static class ExtentAllocator
         {
             needed -= Take(new ExtentRun(tail.PvIndex, tail.StartExtent, near), runs, ref after);
         }
-        if (growAt is not null && needed > 0 && after.Roomiest(needed * RoomFactor) is { } roomy)
-        {
-            needed -= Take(new ExtentRun(roomy.PvIndex, roomy.Start + (roomy.Length / 2), needed), runs, ref after);
-        }
         while (needed > 0)
         {
-            var run = (after.BestFit(needed) ?? after.Largest())!.Value;
+            var run = growAt is null ? (after.BestFit(needed) ?? after.Largest())!.Value : Roomiest(after, needed, isVolumeEnd);
             needed -= Take(run with { Length = Math.Min(run.Length, needed) }, runs, ref after);
         }
         return runs;
@@ -51,6 +47,28 @@ internal static class ExtentAllocator
         var runs = new List<ExtentRun>(1);
         Take(new ExtentRun(place.PvIndex, place.StartExtent, needed), runs, ref after);
         return runs;
+    }
+
+    /// <summary>The longest part of a run that a growing volume may have to itself.</summary>
+    private static ExtentRun Roomiest(FreeSpace free, long needed, Func<Placement, bool> isVolumeEnd)
+    {
+        var longest = free.Largest()!.Value.Length;
+        ExtentRun best = default;
+        // The emptiest physical volume is passed over if its runs are much shorter than another's.
+        foreach (var run in free.LongestFirst(Math.Clamp(needed, (longest + 1) / 2, longest)))
+        {
+            if (run.Length <= best.Length)
+            {
+                break;
+            }
+            var isShared = isVolumeEnd(new Placement(run.PvIndex, run.Start));
+            var room = isShared ? Math.Clamp(needed, (run.Length + 1) / 2, run.Length) : run.Length;
+            if (room > best.Length)
+            {
+                best = new ExtentRun(run.PvIndex, run.End - room, room);
+            }
+        }
+        return best;
     }
 
     private static long Take(ExtentRun run, List<ExtentRun> runs, ref FreeSpace free)

@@ -117,8 +117,8 @@ internal sealed class FreeSpace
     /// <returns>Null if no run is long enough.</returns>
     public ExtentRun? BestFit(long length) => Emptiest(length) is { } pv ? SmallestOf(pv, length) : null;
 
-    /// <summary>The largest run on the emptiest physical volume that has a run of at least this length. Ties go to the first.</summary>
-    public ExtentRun? Roomiest(long length) => Emptiest(length) is { } pv ? SmallestOf(pv, givable[pv].Sizes.Max.Length) : null;
+    /// <summary>All runs of the emptiest physical volume that has a run of at least this length.</summary>
+    public IEnumerable<ExtentRun> LongestFirst(long length) => Emptiest(length) is { } pv ? givable[pv].Sizes.Reverse() : [];
 
     /// <summary>The largest allocatable run; null if there is none.</summary>
     public ExtentRun? Largest()
@@ -128,7 +128,7 @@ internal sealed class FreeSpace
         {
             longest = sizes.IsEmpty ? longest : Math.Max(longest, sizes.Max.Length);
         }
-        return longest == 0 ? null : Roomiest(longest);
+        return longest == 0 ? null : BestFit(longest);
     }
 
     /// <exception cref="InvalidOperationException">Some of the extents are not free.</exception>

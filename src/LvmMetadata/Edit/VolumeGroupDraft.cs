@@ -87,7 +87,7 @@ public sealed partial class VolumeGroupDraft
         var given = alsoSeen is null ? free : free.Offering(Offered(alsoSeen));
         var runs = placement is { } place
             ? ExtentAllocator.PlanAt(given, extents, place, out var after)
-            : ExtentAllocator.Plan(given, extents, null, out after);
+            : ExtentAllocator.Plan(given, extents, null, IsVolumeEnd, out after);
         if (runs is null)
         {
             return new EditOutcome.NoSpace(
@@ -123,11 +123,9 @@ public sealed partial class VolumeGroupDraft
             return uncountable;
         }
         var needed = newExtentCount - volume.ExtentCount;
-        var tail = volume.Segments[^1];
-        var growAt = new Placement(tail.Areas[0].PvIndex, tail.Areas[0].StartExtent + tail.ExtentCount);
         // Guests wait for extends, so filter the free space only if the request restricts the devices.
         var given = alsoSeen is null ? free : free.Offering(Offered(alsoSeen));
-        if (ExtentAllocator.Plan(given, needed, growAt, out var after) is not { } runs)
+        if (ExtentAllocator.Plan(given, needed, EndOf(volume), IsVolumeEnd, out var after) is not { } runs)
         {
             return new EditOutcome.NoSpace(needed, given.AllocatableExtents);
         }
@@ -362,6 +360,7 @@ public sealed partial class VolumeGroupDraft
         changes[known.Text.Ordinal] = after;
         blockBytes += (after?.Text.Block.Length ?? 0) - (before?.Text.Block.Length ?? 0);
         byName = byName.With(known.Name, after);
+        MoveEnd(before, after);
     }
 
     private static string? TagsProblem(ImmutableArray<string> tags)
