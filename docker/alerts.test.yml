@@ -105,6 +105,23 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmPoolFull",host="hosta"}', value: 1 }]
 
+  - name: SpmMetadataFull fires above half of the limit, not below it
+    interval: 1m
+    input_series:
+      - { series: 'spm_metadata_bytes{job="spm",host="hosta"}', values: 600x30 }
+      - { series: 'spm_metadata_limit_bytes{job="spm",host="hosta"}', values: 1000x30 }
+      - { series: 'spm_metadata_bytes{job="other",host="hostc"}', values: 400x30 }
+      - { series: 'spm_metadata_limit_bytes{job="other",host="hostc"}', values: 1000x30 }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: SpmMetadataFull
+        exp_alerts:
+          - exp_labels: { severity: warning, job: spm, host: hosta }
+            exp_annotations:
+              summary: The LVM metadata of pool 'spm' has reached 60% of its limit
+              description: At the limit, guests that need space are paused, even if the pool has free space. The SPM is hosta.
+              runbook: docs/troubleshooting.md#the-metadata-is-filling-up
+
   - name: SpmGuestsPaused fires for guests that stay paused, not for those that the node resumes promptly
     interval: 15s
     input_series:

@@ -78,6 +78,17 @@ groups:
             When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
           runbook: docs/troubleshooting.md#the-pool-is-filling-up
 
+      - alert: SpmMetadataFull
+        expr: spm_metadata_bytes / spm_metadata_limit_bytes >= 0.5
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The LVM metadata of pool '{{ $labels.job }}' has reached {{ $value | humanizePercentage }} of its limit
+          description: >-
+            At the limit, guests that need space are paused, even if the pool has free space.
+            The SPM is {{ or $labels.host $labels.instance }}.
+          runbook: docs/troubleshooting.md#the-metadata-is-filling-up
+
       # Do not page for guests that the node resumes automatically after a short storage outage.
       - alert: SpmGuestsPaused
         expr: spm_guests_on_storage_error > 0

@@ -26,6 +26,12 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>A running total of the space allocated to guests. Null on storage where guests allocate without extend requests.</summary>
     public long? GuestBytes { get; init; }
 
+    /// <summary>The size of the LVM metadata text; null on storage that has none.</summary>
+    public long? MetadataBytes { get; init; }
+
+    /// <summary>The largest size that the LVM metadata text may have; null while unknown.</summary>
+    public long? MetadataLimitBytes { get; init; }
+
     /// <summary>A journaled operation, such as a creation, merge or removal, is in progress. Set only for file domains.</summary>
     public bool IsChanging { get; init; }
 

@@ -15,6 +15,7 @@ public abstract record EditOutcome
         NotFound missing => $"volume '{missing.Name}' does not exist",
         Exists other => $"volume '{other.Name}' already exists",
         NoSpace full => $"{full.NeededExtents} extents are needed, {full.FreeExtents} are free",
+        MetadataFull full => $"the metadata has reached its limit of {full.LimitBytes} bytes",
         Refused refused => refused.Reason,
         _ => throw new InvalidOperationException("a closed set of outcomes"),
     };
@@ -33,6 +34,9 @@ public abstract record EditOutcome
 
     /// <param name="KeptExtents">Additional extents that are free, but reserved by the caller's space policy.</param>
     public sealed record NoSpace(long NeededExtents, long FreeExtents, long KeptExtents = 0) : EditOutcome;
+
+    /// <param name="IsReserved">The change would fit, but only into the room that is reserved for running guests.</param>
+    public sealed record MetadataFull(long LimitBytes, bool IsReserved = false) : EditOutcome;
 
     /// <param name="Reason">A message that gives the problem and its remedy.</param>
     public sealed record Refused(string Reason) : EditOutcome;

@@ -95,6 +95,10 @@ public sealed partial class VolumeGroupDraft
         }
         var volume = NewLinearVolume.Create(
             From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, runs, wanted, createdAt, host, nextOrdinal);
+        if (RefuseText(null, volume) is { } full)
+        {
+            return full;
+        }
         ids = ids!.Add(id);
         free = alsoSeen is null ? after : after.Offering(Offered(null));
         nextOrdinal++;
@@ -104,7 +108,8 @@ public sealed partial class VolumeGroupDraft
 
     /// <param name="newExtentCount">The new total size, so the request is idempotent.</param>
     /// <param name="alsoSeen">Restricts allocation to the physical volumes that the volume's host can see; null for no restriction.</param>
-    public EditOutcome Extend(string name, long newExtentCount, Func<PhysicalVolume, bool>? alsoSeen = null)
+    /// <param name="isForGuest">A running guest needs the space, so the extend may use the last of the <see cref="Room"/>.</param>
+    public EditOutcome Extend(string name, long newExtentCount, Func<PhysicalVolume, bool>? alsoSeen = null, bool isForGuest = false)
     {
         if (Changeable(name, out var volume) is { } refused)
         {
@@ -130,6 +135,10 @@ public sealed partial class VolumeGroupDraft
             return new EditOutcome.NoSpace(needed, given.AllocatableExtents);
         }
         var grown = LogicalVolumeEdit.Grown(volume, runs, pvs, From.ExtentSizeBytes);
+        if (RefuseText(volume, grown, isForGuest) is { } full)
+        {
+            return full;
+        }
         free = alsoSeen is null ? after : after.Offering(Offered(null));
         Put(volume, grown);
         return new EditOutcome.Done(newExtentCount);
@@ -167,8 +176,13 @@ public sealed partial class VolumeGroupDraft
             return new EditOutcome.Refused($"volume '{name}': no extents were specified, or it has tags that LVM does not allow");
         }
         var next = there is null
-            ? NewLinearVolume.Create(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, [.. runs], wanted, createdAt, host, nextOrdinal++)
+            ? NewLinearVolume.Create(From.ExtentSizeBytes, owner.IsLocked, pvs, name, id, [.. runs], wanted, createdAt, host, nextOrdinal)
             : LogicalVolumeEdit.Grown(there, [.. runs], pvs, From.ExtentSizeBytes);
+        if (RefuseText(there, next) is { } full)
+        {
+            return full;
+        }
+        nextOrdinal += there is null ? 1 : 0;
         ids = there is null ? ids!.Add(id) : ids;
         free = after;
         Put(there, next);

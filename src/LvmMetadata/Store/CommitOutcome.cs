@@ -23,7 +23,8 @@ public abstract record CommitOutcome
     public sealed record Committed(VolumeGroup Group) : CommitOutcome;
 
     /// <summary>No header was written, so nothing was committed. The journal block and unreferenced texts may have been written.</summary>
-    public sealed record NotIssued(string Reason) : CommitOutcome;
+    /// <param name="IsTooLarge">The reason is that the text does not fit into a ring.</param>
+    public sealed record NotIssued(string Reason, bool IsTooLarge = false) : CommitOutcome;
 
     /// <summary>
     /// A write was issued, and then I/O failed or the term ended, so the commit may or may not take effect. R6: this store writes no more

@@ -33,6 +33,8 @@ public sealed class MetadataStore
     public IReadOnlyList<(long OffsetBytes, long SizeBytes)> Texts =>
         [.. copies.Select(copy => (copy.Location?.OffsetBytes ?? 0, copy.Location?.SizeBytes ?? 0))];
 
+    public MetadataRoom Room => MetadataRoom.Of(copies);
+
     /// <summary>Epoch this store may commit in; null before a takeover and after an unknown outcome (R6).</summary>
     public ulong? Epoch { get; private set; }
 

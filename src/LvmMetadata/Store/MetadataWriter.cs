@@ -36,7 +36,9 @@ internal sealed class MetadataWriter
             if (size > ring.MaxTextBytes || ring.Next(copies[i].Location, size, isFirst ? guard.Epoch : null, spared) is not { } place)
             {
                 return new CommitOutcome.NotIssued(
-                    $"{copies[i].Where}: a text of {size} bytes does not fit beside the current one; at most {copies[i].Ring.MaxTextBytes} bytes fit: remove volumes or tags");
+                    $"{copies[i].Where}: a text of {size} bytes does not fit beside the current one; " +
+                    $"at most {ring.MaxTextBytes} bytes fit: remove volumes or tags",
+                    IsTooLarge: size > ring.MaxTextBytes);
             }
             places[i] = place;
         }

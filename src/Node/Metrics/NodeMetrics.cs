@@ -80,6 +80,8 @@ public sealed class NodeMetrics : IDisposable
         Gauge("spm_space_full_in_seconds", "s", "Time until the pool is full at the allocation rate of the last minutes; "
             + "absent while nothing is being allocated.", now => now.SecondsToFull);
         Gauge("spm_space_level", null, "0 ample, 1 low, 2 soon full, 3 only the reserve is left, 4 full.", now => now.SpaceLevel);
+        Gauge("spm_metadata_bytes", "By", "Size of the LVM metadata text of a domain on LUNs.", now => now.MetadataBytes);
+        Gauge("spm_metadata_limit_bytes", "By", "Largest size that the LVM metadata text may have.", now => now.MetadataLimitBytes);
         Gauge("spm_volumes", null, "Volumes in the pool.", now => now.Volumes);
         Gauge("spm_nbd_held_writes", null, "Guest writes waiting past the end of their volume.", now => now.HeldWrites);
         Gauge("spm_guests_on_storage_error", null,

@@ -41,6 +41,11 @@ public sealed record NodeReadings(
 {
     /// <summary>Watched guests that are paused for lack of space or on any I/O error.</summary>
     public int GuestsPaused { get; init; }
+
+    /// <summary>The size of the LVM metadata text; null unless this node is the SPM of a domain on LUNs.</summary>
+    public long? MetadataBytes { get; init; }
+
+    public long? MetadataLimitBytes { get; init; }
 }
 
 /// <summary>Paths to one device of the domain.</summary>

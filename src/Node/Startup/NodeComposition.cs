@@ -183,6 +183,10 @@ static class NodeComposition
             [.. (node.Volumes.Multipaths ?? []).Select(PathReading.Of)], node.Guests.OnStorageError.Count(),
             node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => isReached),
             node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => !isReached),
-            term?.Fence.Deposed is not null) { GuestsPaused = node.Guests.PauseWarnings.Count() };
+            term?.Fence.Deposed is not null)
+        {
+            GuestsPaused = node.Guests.PauseWarnings.Count(),
+            MetadataBytes = space?.MetadataBytes, MetadataLimitBytes = space?.MetadataLimitBytes,
+        };
     }
 }

@@ -42,7 +42,10 @@ static partial class NodePage
             service.Backups!.Record(new([new(Api.Tests.ScriptedNode.Volume.Image)], Succeeded: true), [Api.Tests.ScriptedNode.Volume]);
             metrics.Readings = () => new NodeReadings(
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
-                Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0);
+                Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0)
+            {
+                MetadataBytes = 1, MetadataLimitBytes = 2,
+            };
             page.Volumes = () => Metrics.DiskMetricsTests.Chain("db", snapshots: 1);
             return page.Read();
         }

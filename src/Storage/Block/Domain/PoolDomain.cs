@@ -29,6 +29,9 @@ sealed class PoolDomain : StorageDomain, IControlArea
 
     public override VolumeGroup Latest => lastRead?.Group ?? Group;
 
+    /// <summary>Null until the metadata has been read once more after the domain was opened.</summary>
+    public MetadataRoom? Room => lastRead is { Group: not null } read ? MetadataRoom.Of([Lun.Metadata], read) : null;
+
     /// <summary>The pool's identity, and the layout of the records and maps in the <c>spm</c> volume.</summary>
     public Superblock Superblock { get; private set; } = null!;
 

@@ -30,7 +30,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
 
     public IEnumerable<WarningReply> Warnings =>
     [
-        .. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? [],
+        .. labelWarnings, .. archiveWarnings, .. Devices?.Warnings ?? [], .. MetadataSize.Warnings(domain.Latest, domain.Room),
         .. domain.Devices.Failing().Select(pv =>
             new WarningReply(WarningReply.Bad, $"{domain.Devices.PathOf(pv)} cannot be read, so no space is allocated on it")),
     ];

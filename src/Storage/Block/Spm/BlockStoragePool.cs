@@ -182,7 +182,7 @@ sealed class BlockStoragePool : LeadingPool
         {
             space = last = new(group, SpaceRules.Of(term.Volumes.View()));
         }
-        return last!.Space;
+        return last!.Space with { MetadataBytes = group.TextLength, MetadataLimitBytes = term.Domain.Room?.LimitBytes };
     }
 
     sealed record SeenSpace(VolumeGroup Group, PoolSpace Space);

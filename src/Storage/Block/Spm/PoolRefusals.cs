@@ -16,6 +16,9 @@ static class PoolRefusals
         PoolResult.Refused { Edit: EditOutcome.NoSpace none } => Refusal.NoSpace(
             $"{what}: the pool is full. {SizeText.Format(none.NeededExtents * group.ExtentSizeBytes)} are needed, " +
             $"{SizeText.Format(none.FreeExtents * group.ExtentSizeBytes)} are free{Elsewhere(none, group)}. Delete volumes or add a device."),
+        PoolResult.Refused { Edit: EditOutcome.MetadataFull full } => Refusal.NoSpace(
+            $"{what}: the domain's LVM metadata has no room for this change. Its limit is {SizeText.Format(full.LimitBytes)}" +
+            $"{(full.IsReserved ? ", and the last 1% is reserved for running guests" : "")}. {MetadataSize.Remedy}."),
         PoolResult.Refused { Edit: EditOutcome.Exists exists } => Refusal.Conflict($"{what}: volume {exists.Name} already exists."),
         PoolResult.Refused { Edit: EditOutcome.NotFound missing } => Refusal.NotFound($"{what}: {missing.Name} no longer exists."),
         PoolResult.Refused { Edit: EditOutcome.Refused refused } => Refusal.Conflict($"{what}: {refused.Reason}"),

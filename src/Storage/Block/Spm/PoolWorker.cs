@@ -266,7 +266,7 @@ sealed class PoolWorker(
         for (var attempt = 1; ; attempt++)
         {
             var started = clock.GetTimestamp();
-            var draft = new VolumeGroupDraft(store.Current, isSeen);
+            var draft = new VolumeGroupDraft(store.Current, isSeen) { Room = store.Room };
             var accepted = Apply(batch, draft, out var changed);
             if (!changed)
             {
@@ -317,8 +317,11 @@ sealed class PoolWorker(
                     fence.Close($"another program keeps writing the metadata: {foreign.Found}");
                     Answer(accepted, _ => new PoolResult.NotIssued(fence.ClosedBecause!));
                     return;
+                case CommitOutcome.NotIssued { IsTooLarge: true }:
+                    Answer(accepted, _ => new PoolResult.Refused(new EditOutcome.MetadataFull(store.Room.LimitBytes)));
+                    return;
                 case CommitOutcome.NotIssued not:
-                    // A text that is too large, or that lvm2 would reject, fails these requests but does not end the term.
+                    // A text that lvm2 would reject fails these requests but does not end the term.
                     Answer(accepted, _ => new PoolResult.NotIssued(not.Reason));
                     return;
                 case CommitOutcome.Unknown unknown:

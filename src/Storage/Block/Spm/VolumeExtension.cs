@@ -300,7 +300,8 @@ sealed class VolumeExtension(
         var result = await term.Worker.SubmitAsync($"extend {volume.Name}", draft =>
         {
             extents = use == SpaceUse.Guest ? Ration(draft, volume, extents) : extents;
-            return SpaceRules.Refuse(draft, volume.Name, extents, use) ?? draft.Extend(volume.Name, extents, reached);
+            return SpaceRules.Refuse(draft, volume.Name, extents, use)
+                ?? draft.Extend(volume.Name, extents, reached, isForGuest: use == SpaceUse.Guest);
         }, records);
         if (use == SpaceUse.Guest && result is PoolResult.Done given)
         {
