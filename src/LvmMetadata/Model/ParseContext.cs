@@ -19,6 +19,9 @@ internal sealed class ParseContext(ConfigTree tree)
 
     public long ExtentSizeBytes { get; init; }
 
+    /// <summary>The group whose unchanged volumes are reused; null to parse all.</summary>
+    public VolumeGroup? Earlier { get; init; }
+
     public ImmutableArray<PhysicalVolume> PhysicalVolumes { get; set; } = [];
 
     /// <summary>Volumes that other volumes are built on: changing them alone would break those.</summary>

@@ -8,11 +8,30 @@ namespace OvirtSpm.LvmMetadata.Model;
 internal static class VolumeGroupParser
 {
     /// <param name="text">The metadata text, with or without its closing NUL.</param>
+    /// <param name="earlier">Its volumes are reused where the text has the same bytes. The result is the same without it.</param>
     /// <returns>An error for input that lvm2 would reject, too; null on success.</returns>
-    public static string? Parse(ReadOnlyMemory<byte> text, out VolumeGroup? group)
+    public static string? Parse(ReadOnlyMemory<byte> text, out VolumeGroup? group, VolumeGroup? earlier = null)
+    {
+        if (earlier is not null && ParseWith(earlier, text, out group) is null && HasSameLayout(group!, earlier))
+        {
+            return null;
+        }
+        return ParseWith(null, text, out group);
+    }
+
+    /// <summary>A volume's parsed values depend only on its bytes, the extent size, and the order of the physical volumes.</summary>
+    private static bool HasSameLayout(VolumeGroup group, VolumeGroup earlier) =>
+        group.ExtentSizeBytes == earlier.ExtentSizeBytes
+        && group.PhysicalVolumes.Select(pv => pv.SectionName).SequenceEqual(earlier.PhysicalVolumes.Select(pv => pv.SectionName));
+
+    /// <summary>Only a plain linear volume is reused, because it neither refers to another volume nor is referred to.</summary>
+    private static LogicalVolume? Reusable(VolumeGroup? earlier, string name) =>
+        earlier?.Find(name) is { IsLinear: true, EditRefusal: null } volume ? volume : null;
+
+    private static string? ParseWith(VolumeGroup? earlier, ReadOnlyMemory<byte> text, out VolumeGroup? group)
     {
         group = null;
-        if (ConfigTree.TryParse(text, out var parsed) is { } error)
+        if (ConfigTree.TryParse(text, out var parsed, name => Reusable(earlier, name)?.Text.Block) is { } error)
         {
             return error.ToString();
         }
@@ -50,7 +69,7 @@ internal static class VolumeGroupParser
         {
             return "the group's status or physical_volumes is missing";
         }
-        var context = new ParseContext(tree) { GroupName = name, ExtentSizeBytes = extentSectors * 512 };
+        var context = new ParseContext(tree) { GroupName = name, ExtentSizeBytes = extentSectors * 512, Earlier = earlier };
         if (PhysicalVolumeParser.Parse(context, pvSection, out var pvs) is { } pvProblem)
         {
             return pvProblem;
@@ -107,7 +126,8 @@ internal static class VolumeGroupParser
             {
                 continue;
             }
-            if (LogicalVolumeParser.Parse(context, node, found.Count, out var volume) is { } problem)
+            var volume = Reuse(context, node, found.Count);
+            if (volume is null && LogicalVolumeParser.Parse(context, node, found.Count, out volume) is { } problem)
             {
                 return problem;
             }
@@ -132,6 +152,19 @@ internal static class VolumeGroupParser
         }
         volumes = [.. found];
         return UnknownArea(context, volumes, byName);
+    }
+
+    /// <returns>The earlier group's volume if it has exactly these bytes; otherwise null.</returns>
+    private static LogicalVolume? Reuse(ParseContext context, int node, int ordinal)
+    {
+        var block = context.Tree.Whole(node);
+        if (Reusable(context.Earlier, context.Tree.NameText(node)) is not { } same || !block.Span.SequenceEqual(same.Text.Block.Span))
+        {
+            return null;
+        }
+        context.Used.AddRange(same.Runs.Select(run => new UsedExtents(run.PvIndex, run.Start, run.Length, same.Name)));
+        // The volume refers to the new text, so that the earlier one can be freed.
+        return same.With(new LogicalVolumeText(block, ordinal));
     }
 
     private static string? UnknownArea(

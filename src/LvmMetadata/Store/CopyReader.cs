@@ -14,8 +14,10 @@ internal static class CopyReader
 
     /// <param name="known">A text already parsed, so that the second copy of the same bytes is not parsed again.</param>
     /// <param name="verifiesAll">False to omit a text whose header has the size and checksum of one that this call has read.</param>
+    /// <param name="earlier">The result of an earlier call, whose unchanged volumes are not parsed again.</param>
     /// <returns>One result for each area.</returns>
-    public static async ValueTask<List<CopyRead>> ReadAsync(IPvArea pv, IReadOnlyList<DiskArea> areas, CopyRead? known, bool verifiesAll)
+    public static async ValueTask<List<CopyRead>> ReadAsync(
+        IPvArea pv, IReadOnlyList<DiskArea> areas, CopyRead? known, bool verifiesAll, VolumeGroup? earlier = null)
     {
         var headers = await ReadHeadersAsync(pv, [.. areas.Where(area => Fits(pv, area))]);
         List<CopyRead> copies = [];
@@ -33,7 +35,7 @@ internal static class CopyReader
             }
             else
             {
-                copies.Add(await ReadCopyAsync(pv, area, header, known));
+                copies.Add(await ReadCopyAsync(pv, area, header, known, earlier));
                 known = copies[^1].Group is null ? known : copies[^1];
             }
         }
@@ -60,12 +62,13 @@ internal static class CopyReader
         return headers;
     }
 
-    private static async ValueTask<CopyRead> ReadCopyAsync(IPvArea pv, DiskArea area, HeaderRead header, CopyRead? known)
+    private static async ValueTask<CopyRead> ReadCopyAsync(
+        IPvArea pv, DiskArea area, HeaderRead header, CopyRead? known, VolumeGroup? earlier)
     {
         var isDoubtful = false;
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
-            var read = await ReadOnceAsync(pv, area, header, known);
+            var read = await ReadOnceAsync(pv, area, header, known, earlier);
             // R56: the checksum proves that this is the text that the header pointed to, whatever has been committed since.
             if (read.State is not (CopyState.BadHeader or CopyState.BadText))
             {
@@ -85,7 +88,7 @@ internal static class CopyReader
             "than another one writes. Check this host's paths to the storage, and try again.");
     }
 
-    private static async ValueTask<CopyRead> ReadOnceAsync(IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known)
+    private static async ValueTask<CopyRead> ReadOnceAsync(IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known, VolumeGroup? earlier)
     {
         if (read.Error != HeaderError.None)
         {
@@ -111,7 +114,7 @@ internal static class CopyReader
         {
             return new CopyRead(known.State, location, known.Group, known.Text);
         }
-        return VolumeGroup.TryParse(text, out var group) is { } problem
+        return VolumeGroupParser.Parse(text, out var group, earlier) is { } problem
             ? new CopyRead(new CopyState.BadText($"the text {at} has the right checksum but is not a valid volume group: {problem}"), location, null, text)
             : new CopyRead(new CopyState.Current(), location, group, text);
     }

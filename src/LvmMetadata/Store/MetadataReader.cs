@@ -15,9 +15,11 @@ public static class MetadataReader
     /// <param name="verifiesAll">
     /// False to read a text only once if several headers have its size and checksum. Damage to the other copies' texts is then missed.
     /// </param>
+    /// <param name="earlier">The result of an earlier call, whose unchanged volumes are not parsed again.</param>
     /// <exception cref="IOException">A device failed.</exception>
     public static async ValueTask<VolumeGroupRead> ReadAsync(
-        IReadOnlyList<IPvArea> pvs, MetadataVersion? notBelow = null, bool othersElsewhere = false, bool verifiesAll = true)
+        IReadOnlyList<IPvArea> pvs, MetadataVersion? notBelow = null, bool othersElsewhere = false, bool verifiesAll = true,
+        VolumeGroup? earlier = null)
     {
         var reports = new List<CopyReport>();
         var groups = new List<VolumeGroup?>();
@@ -33,7 +35,7 @@ public static class MetadataReader
                 problems.Add(problem);
                 continue;
             }
-            var copies = await CopyReader.ReadAsync(pvs[index], label.MetadataAreas, known, verifiesAll);
+            var copies = await CopyReader.ReadAsync(pvs[index], label.MetadataAreas, known, verifiesAll, earlier);
             foreach (var (area, read) in label.MetadataAreas.Zip(copies))
             {
                 known = read.Group is null ? known : read;
@@ -47,7 +49,7 @@ public static class MetadataReader
         if (problems.Count > 0 && labels is [{ MetadataAreas: [_, var second] }, ..] && await PvScan.HasMovedAsync(pvs[0], second))
         {
             // R42: the copy was moved during this read, and its old location may already belong to a volume.
-            return await ReadAsync(pvs, notBelow, othersElsewhere, verifiesAll);
+            return await ReadAsync(pvs, notBelow, othersElsewhere, verifiesAll, earlier);
         }
         if (best is not null && notBelow is { } floor && best.Version < floor)
         {

@@ -1,14 +1,17 @@
 using System.Buffers;
+using System.Text;
 
 namespace OvirtSpm.LvmMetadata.Text;
 
 /// <summary>Parses a text into a node array, in one pass.</summary>
 /// <remarks><c>section := name '{' item* '}'   item := section | name '=' value   value := scalar | '[' (scalar ','?)* ']'</c></remarks>
-internal ref struct ConfigParser(ReadOnlySpan<byte> text)
+/// <param name="knownVolume">As in <see cref="ConfigTree.TryParse"/>.</param>
+internal ref struct ConfigParser(ReadOnlySpan<byte> text, Func<string, ReadOnlyMemory<byte>?>? knownVolume)
 {
     /// <summary>lvm2 nests four deep; a hostile text must not exhaust the stack.</summary>
     private const int MaxDepth = 32;
 
+    private readonly ReadOnlySpan<byte> text = text;
     private ConfigLexer lexer = new(text);
     private ConfigNode[] nodes = ArrayPool<ConfigNode>.Shared.Rent(Math.Max(16, text.Length / 12));
     private int count = 1;
@@ -60,12 +63,30 @@ internal ref struct ConfigParser(ReadOnlySpan<byte> text)
             }
             previous = node;
             error = lexer.ReadName(out nodes[node].Name, out nodes[node].NameLength);
-            if (error is null)
+            if (error is null && !TrySkipVolume(parent, node, depth))
             {
                 ParseItemBody(node, depth);
             }
         }
     }
+
+    /// <summary>Bytes that were one whole section in another text are one here, too, because no token spans two items.</summary>
+    private bool TrySkipVolume(int parent, int node, int depth)
+    {
+        if (knownVolume is null || depth != 2 || !Name(parent).SequenceEqual("logical_volumes"u8) || lexer.SkipTrivia() != (byte)'{')
+        {
+            return false;
+        }
+        if (knownVolume(Encoding.UTF8.GetString(Name(node))) is not { } bytes || !text[nodes[node].Lead..].StartsWith(bytes.Span))
+        {
+            return false;
+        }
+        nodes[node].Kind = ConfigNodeKind.Section;
+        nodes[node].End = lexer.Position = nodes[node].Lead + bytes.Length;
+        return true;
+    }
+
+    private readonly ReadOnlySpan<byte> Name(int node) => text.Slice(nodes[node].Name, nodes[node].NameLength);
 
     private void Finish(int parent, byte c)
     {

@@ -18,11 +18,15 @@ internal sealed class ConfigTree : IDisposable
     /// <summary>The text up to its first NUL.</summary>
     public ReadOnlyMemory<byte> Source { get; }
 
-    public static ConfigError? TryParse(ReadOnlyMemory<byte> text, out ConfigTree? tree)
+    /// <param name="knownVolume">
+    /// Returns the bytes of a volume that the caller has already parsed, by its name. A section with those bytes gets no children.
+    /// </param>
+    public static ConfigError? TryParse(
+        ReadOnlyMemory<byte> text, out ConfigTree? tree, Func<string, ReadOnlyMemory<byte>?>? knownVolume = null)
     {
         var nul = text.Span.IndexOf((byte)0);
         text = nul < 0 ? text : text[..nul];
-        var nodes = new ConfigParser(text.Span).Parse(out var at, out var reason);
+        var nodes = new ConfigParser(text.Span, knownVolume).Parse(out var at, out var reason);
         tree = nodes is null ? null : new ConfigTree(text, nodes);
         return nodes is null ? new ConfigError(at, text.Span[..at].Count((byte)'\n') + 1, reason) : null;
     }

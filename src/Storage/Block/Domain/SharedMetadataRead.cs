@@ -38,6 +38,6 @@ sealed class SharedMetadataRead(ILun lun, SeenMetadata seen)
         {
             return last;
         }
-        return await MetadataReader.ReadAsync([lun.Metadata], seen.Newest, othersElsewhere: true, verifiesAll: false);
+        return await MetadataReader.ReadAsync([lun.Metadata], seen.Newest, othersElsewhere: true, verifiesAll: false, last?.Group);
     }
 }
