@@ -241,7 +241,7 @@ static class BackupVerbs
                 }
                 areNamed = false;
                 var origins = BackupOrigins.Of(context, ReadChosenAsync);
-                var namesakes = new Namesakes(context, ReadChosenAsync, parsed.GetValue(inPlace));
+                var namesakes = new Namesakes(context, ReadChosenAsync);
                 places = [.. await BackupSet.ChainInAsync(catalog, which, moment, origins, DateTimeOffset.UtcNow, namesakes)];
                 which = null;
                 await Console.Error.WriteLineAsync(PlainText.Line($"spm: restoring {places[^1]}"));

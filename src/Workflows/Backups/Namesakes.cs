@@ -3,21 +3,24 @@ using OvirtSpm.Workflows.Disks;
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>Decides which disk or guest a name means if the backups have several of that name.</summary>
-/// <remarks>It means the one that has the name now. If none has, it means the one that had it last in one domain.</remarks>
+/// <remarks>It means the one that has taken the name over. If none has it now, it means the one that had it last in one domain.</remarks>
 /// <param name="readChosen">Returns the domain that the user has named, or null.</param>
-/// <param name="inPlace">A disk is to be replaced, so only the domain that the user has named counts.</param>
-sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen, bool inPlace = false)
+sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen)
 {
     /// <param name="backups">Each disk's newest first.</param>
     /// <returns>The backups of one disk, or all of them if the user has to choose.</returns>
     public async Task<List<StoredBackup>> NarrowAsync(string name, List<StoredBackup> backups)
     {
-        var chosen = await readChosen();
-        var domains = inPlace && chosen is not null ? [chosen] : await RestoreTarget.AnsweringAsync(context, chosen);
-        var named = domains.SelectMany(domain => domain.Volumes).Where(one => VolumePart.IsTop(one) && one.Alias == name).ToList();
+        var pool = await SurveyAsync();
+        bool HasName(RestoreTarget domain, StoredBackup backup) =>
+            domain.Volumes.Any(one => VolumePart.IsTop(one) && one.Alias == name && backup.Manifest.IsOf(one));
+
         var candidates = backups.GroupBy(one => one.Disk.Branch ?? one.Disk.Image).Select(disk =>
-            new Candidate(disk.Key, named.Exists(disk.First().Manifest.IsOf), [.. disk.Select(BackupOrigins.Checkpoint.Of)]));
-        var id = Choose("disks", name, [.. candidates]);
+            new Candidate(disk.Key, pool.Domains.Exists(one => HasName(one, disk.First())), [.. disk.Select(BackupOrigins.Checkpoint.Of)])
+            {
+                IsInChosenDomain = pool.Chosen is { } chosen && HasName(chosen, disk.First()),
+            });
+        var id = Choose("disks", name, [.. candidates], pool);
         return backups.FindAll(one => id is null || (one.Disk.Branch ?? one.Disk.Image) == id);
     }
 
@@ -25,7 +28,8 @@ sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readC
     /// <returns>The archives of one guest, or all of them if the user has to choose.</returns>
     public async Task<List<StoredArchive>> NarrowAsync(string name, List<StoredArchive> archives, BackupCatalog catalog)
     {
-        var domains = (await RestoreTarget.AnsweringAsync(context, await readChosen())).FindAll(domain => !domain.IsLocal);
+        var pool = await SurveyAsync();
+        var domains = pool.Domains.FindAll(domain => !domain.IsLocal);
         var named = await GuestsNamedAsync(name, domains);
         var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
         bool HasDisks(StoredArchive archive) =>
@@ -37,32 +41,64 @@ sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readC
                 // Another host may define it without having registered it.
                 MayHaveName = HasDisks(guest.First()),
             });
-        var uuid = Choose("guests", name, [.. candidates]);
+        var uuid = Choose("guests", name, [.. candidates], pool);
         return archives.FindAll(one => uuid is null || $"{one.Uuid}" == uuid);
     }
 
-    /// <summary>Whether one took the name over in a domain, after the other's last backup.</summary>
-    static bool Succeeds(Candidate later, Candidate earlier)
+    /// <summary>Whether all backups of one were taken before the first of the other.</summary>
+    static bool Precedes(Candidate earlier, Candidate later)
     {
         var (before, after) = (earlier.Checkpoints, later.Checkpoints);
-        if (earlier.MayHaveName || before.Concat(after).Any(one => one.Backups is []))
+        if (before.Concat(after).Any(one => one.Backups is []))
         {
             return false;
         }
-        var sharesDomain = after.Exists(one => one.Domains.Intersect(before[0].Domains).Any());
         var sharesCheckpoint = after.IntersectBy(before.Select(one => one.Name), one => one.Name).Any();
-        return sharesDomain && !sharesCheckpoint && before.Max(one => one.Taken) < after.Min(one => one.Taken);
+        return !sharesCheckpoint && before.Max(one => one.Taken) < after.Min(one => one.Taken);
     }
 
-    string? Choose(string kind, string name, List<Candidate> candidates)
+    /// <summary>Whether one took the name over in a domain, after the other's last backup.</summary>
+    static bool Succeeds(Candidate later, Candidate earlier) =>
+        !earlier.MayHaveName && later.WasInLastDomainOf(earlier) && Precedes(earlier, later);
+
+    /// <summary>Two that had the name side by side stay rivals after one is lost, because the user may want the lost one back.</summary>
+    static bool Displaces(Candidate holder, Candidate other, Survey pool)
     {
-        var meant = candidates.FindAll(one => one.HasName);
-        var reason = "has that name now";
-        if (meant is [])
+        if (holder.WasInLastDomainOf(other))
         {
-            meant = candidates.FindAll(one => candidates.TrueForAll(other => other == one || Succeeds(one, other)));
-            reason = "had that name last";
+            return Precedes(other, holder) || Precedes(holder, other);
         }
+        if (holder.IsInChosenDomain)
+        {
+            return true;
+        }
+        var wasInChosenDomain = pool.Chosen is { } chosen && other.Checkpoints[0].Domains.Contains(chosen.Domain.Domain);
+        return !wasInChosenDomain && !pool.HasSilentDomain && Precedes(other, holder);
+    }
+
+    async Task<Survey> SurveyAsync()
+    {
+        var chosen = await readChosen();
+        var others = (await RestoreTarget.OthersAsync(context, chosen)).Select(other => other.Value).ToList();
+        return new Survey(chosen, [.. others.Prepend(chosen).OfType<RestoreTarget>()], others.Contains(null));
+    }
+
+    string? Choose(string kind, string name, List<Candidate> candidates, Survey pool)
+    {
+        List<Candidate> Winners(IEnumerable<Candidate> among, Func<Candidate, Candidate, bool> beats) =>
+            [.. among.Where(one => candidates.TrueForAll(other => other == one || beats(one, other)))];
+
+        var holders = candidates.FindAll(one => one.IsInChosenDomain);
+        if (holders is [])
+        {
+            holders = candidates.FindAll(one => one.HasName);
+        }
+        if (holders.Count > 1)
+        {
+            return null;
+        }
+        var meant = holders is [] ? Winners(candidates, Succeeds) : Winners(holders, (one, other) => Displaces(one, other, pool));
+        var reason = holders is [] ? "had that name last" : "has that name now";
         if (meant is not [var only])
         {
             return null;
@@ -89,5 +125,14 @@ sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readC
     sealed record Candidate(string Id, bool HasName, List<BackupOrigins.Checkpoint> Checkpoints)
     {
         public bool MayHaveName { get; init; }
+
+        /// <summary>It has the name in the domain that the user has named.</summary>
+        public bool IsInChosenDomain { get; init; }
+
+        public bool WasInLastDomainOf(Candidate other) =>
+            Checkpoints.Exists(one => one.Domains.Intersect(other.Checkpoints[0].Domains).Any());
     }
+
+    /// <param name="Domains">Those that respond, including the chosen one.</param>
+    sealed record Survey(RestoreTarget? Chosen, List<RestoreTarget> Domains, bool HasSilentDomain);
 }

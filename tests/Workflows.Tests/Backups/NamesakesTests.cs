@@ -75,13 +75,43 @@ public sealed class NamesakesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Of_two_disks_that_have_the_name_now_only_a_restore_in_place_with_a_domain_selects_one()
+    public async Task Of_two_disks_that_have_the_name_now_a_named_domain_selects_one()
     {
         await AddSecondAsync(domain: 1);
         await RenameAsync("former-0", "vm-0");
 
         await Assert.ThrowsAsync<Refusal>(() => CheckpointAsync("vm-0"));
-        Assert.Equal("mon", await CheckpointAsync("vm-0", inPlaceAt: world.Nodes[0].Url));
+        Assert.Equal("mon", await CheckpointAsync("vm-0", chosenAt: world.Nodes[0].Url));
+    }
+
+    [Fact]
+    public async Task A_name_that_was_taken_over_in_another_domain_means_the_new_disk_unless_the_old_domain_is_named()
+    {
+        await AddSecondAsync(domain: 1);
+        await world.DeleteAsync(first);
+
+        Assert.Equal("tue", await CheckpointAsync("vm-0"));
+        await Assert.ThrowsAsync<Refusal>(() => CheckpointAsync("vm-0", chosenAt: world.Nodes[0].Url));
+    }
+
+    [Fact]
+    public async Task The_survivor_of_two_that_had_the_name_side_by_side_is_not_chosen()
+    {
+        await AddSecondAsync(domain: 1);
+        await RenameAsync("former-0", "vm-0");
+        await world.BackUpAsync(world.Manual("wed", null, "vm-0"), domain: 0);
+        await world.DeleteAsync(first);
+
+        Assert.Contains("several disks", (await Assert.ThrowsAsync<Refusal>(() => CheckpointAsync("vm-0"))).Message);
+    }
+
+    [Fact]
+    public async Task A_namesake_in_a_domain_that_does_not_respond_stays_a_rival()
+    {
+        await AddSecondAsync(domain: 1);
+        await world.Nodes[0].StopAnsweringAsync();
+
+        Assert.Contains("several disks", (await Assert.ThrowsAsync<Refusal>(() => CheckpointAsync("vm-0"))).Message);
     }
 
     async Task<ModelGuest> AddSecondAsync(int domain)
@@ -93,11 +123,11 @@ public sealed class NamesakesTests : IAsyncLifetime
 
     async Task RenameAsync(string disk, string name) => await world.Nodes[0].AskAsync(new VolumeChange.Rename(name) { Volume = disk });
 
-    async Task<string> CheckpointAsync(string? disk, string? inPlaceAt = null)
+    async Task<string> CheckpointAsync(string? disk, string? chosenAt = null)
     {
         var context = new TestCommand(world.Nodes).Context;
-        var chosen = inPlaceAt is null ? null : await RestoreTarget.ReadAsync(context, null, inPlaceAt, wait: false);
-        var namesakes = new Namesakes(context, () => Task.FromResult(chosen), inPlace: chosen is not null);
+        var chosen = chosenAt is null ? null : await RestoreTarget.ReadAsync(context, null, chosenAt, wait: false);
+        var namesakes = new Namesakes(context, () => Task.FromResult(chosen));
         var chain = await BackupSet.ChainInAsync(world.Catalog, disk, null, Samples.Attached(), DateTimeOffset.UtcNow, namesakes);
         return GuestArchives.CheckpointOf(chain[^1]);
     }
