@@ -78,6 +78,13 @@ sealed partial class BackupCatalog
         }
     }
 
+    /// <returns>Why a checkpoint's folder, or a file in it, cannot be read; null if nothing is known against it.</returns>
+    public string? ProblemOfFolder(string checkpoint)
+    {
+        var folder = Path.Combine(Location, checkpoint);
+        return Unreadable.FirstOrDefault(one => one.Key == folder || Path.GetDirectoryName(one.Key) == folder).Value;
+    }
+
     /// <summary>The name of the folder that a checkpoint's name stands for, which differs for a link such as <c>latest</c>.</summary>
     public string FolderNameOf(string checkpoint) => cache.Listing.AliasTargetOf(Path.Combine(Location, checkpoint)) ?? checkpoint;
 
@@ -214,8 +221,7 @@ sealed partial class BackupCatalog
 
     string AbsenceOf(string? checkpoint)
     {
-        var folder = Path.Combine(Location, checkpoint ?? "");
-        var cause = Unreadable.FirstOrDefault(one => one.Key == folder || Path.GetDirectoryName(one.Key) == folder).Value;
+        var cause = ProblemOfFolder(checkpoint ?? "");
         return $"the backup of checkpoint '{checkpoint}' is missing{(cause is null ? "" : $": {cause.TrimEnd('.')}")}";
     }
 

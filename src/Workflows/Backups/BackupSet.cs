@@ -106,6 +106,10 @@ static class BackupSet
             throw Refusal.Invalid($"{directory} has backups of several disks: {string.Join(", ", names)}. "
                 + $"Select one with --disk, by {key}.");
         }
+        if (found is [] && checkpoint is not null && catalog.ProblemOfFolder(checkpoint) is { } ofFolder)
+        {
+            advice = $"{ofFolder} {advice}";
+        }
         var wanted = found.FirstOrDefault() ?? throw Refusal.NotFound($"no complete backup found at {directory}"
             + $"{(disk is null ? "" : $" of disk '{disk}'")}{(checkpoint is null ? "" : $" with checkpoint '{checkpoint}'")}. {advice}");
         // The user may have copied the checkpoint's folder, and not completely.

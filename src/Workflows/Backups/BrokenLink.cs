@@ -17,8 +17,8 @@ sealed record BrokenLink(string Location, string Target, DateTimeOffset Created)
         {
             return date > backup.Taken;
         }
-        // A folder keeps its name when it is moved.
-        if (name != Path.GetFileName(Target) || Created < backup.Taken)
+        // A folder that is moved keeps its name, or has it as a part of the new one.
+        if (!Path.GetFileName(Target).Contains(name, StringComparison.Ordinal) || Created < backup.Taken)
         {
             return false;
         }

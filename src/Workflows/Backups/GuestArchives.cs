@@ -218,6 +218,10 @@ static class GuestArchives
         static string Sorted(IEnumerable<string> names) => string.Join(", ", names.Distinct().Order(StringComparer.Ordinal));
 
         var lack = $"{catalog.Location} has no backup of guest '{guest}'";
+        if (checkpoint is not null && catalog.ProblemOfFolder(checkpoint) is { } problem)
+        {
+            return Refusal.NotFound($"{lack} with checkpoint '{checkpoint}'. {problem}");
+        }
         if (catalog.ArchiveFiles is [])
         {
             return Refusal.NotFound($"{lack}. It has no guest archives; 'spm backup restore' restores single disks.");

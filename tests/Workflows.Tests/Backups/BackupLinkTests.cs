@@ -99,11 +99,12 @@ public sealed class BackupLinkTests : IAsyncLifetime
         Assert.Equal(2, (await ChainAsync(null)).Count);
         foreach (var name in new[] { "wed", "29990101-020000" })
         {
-            var link = File.CreateSymbolicLink($"{world.Backups}/{name}", $"{Far}/{name}");
+            var link = File.CreateSymbolicLink($"{world.Backups}/{name}", $"{Far}/spm-{name}");
             File.SetLastWriteTimeUtc(link.FullName, DateTime.UtcNow.AddDays(1));
             Assert.Contains($"{name} may be a newer", (await Assert.ThrowsAsync<Refusal>(() => ChainAsync(null))).Message);
             await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"));
             await Assert.ThrowsAsync<Refusal>(world.VerifyAsync);
+            Assert.Contains($"{name} is a broken link", (await Assert.ThrowsAsync<Refusal>(() => ChainAsync(name))).Message);
             Assert.Equal(2, (await ChainAsync("tue")).Count);
             link.Delete();
         }
