@@ -42,8 +42,12 @@ sealed class RequestFields(JsonSerializerOptions options)
     public void NoteUnknown(string kind, string name, IEnumerable<string> known, string path = "")
     {
         var typed = Plain(name);
-        // A name with two more letters, such as 'requester' or 'requestId', is a word of its own.
-        bool IsStem(string word) => typed.Length == word.Length + 2 && typed.StartsWith(Plain(word), StringComparison.Ordinal);
+        // A name with two more letters, such as 'requester', is a word of its own. But 'snapshotId' means 'snapshot', and ignoring it
+        // would copy other content.
+        var meansItsStem = typed.EndsWith("id", StringComparison.Ordinal) && typed != "requestid";
+        bool IsStem(string word) =>
+            !meansItsStem && typed.Length == word.Length + 2 && typed.StartsWith(Plain(word), StringComparison.Ordinal);
+
         var candidates = known.Where(word => Math.Abs(word.Length - typed.Length) <= 2 && !IsStem(word)).ToList();
         if (NearWord.Find(typed, candidates.Select(Plain), typed.Length < LongName ? 1 : 2) is { } near)
         {
@@ -86,7 +90,10 @@ sealed class RequestFields(JsonSerializerOptions options)
         {
             if (!fields.TryGetValue(sent.Name, out var field))
             {
-                NoteUnknown("field", sent.Name, fields.Keys, path);
+                if (sent.Value.ValueKind != JsonValueKind.Null)
+                {
+                    NoteUnknown("field", sent.Name, fields.Keys, path);
+                }
                 continue;
             }
             if (sent.Value.ValueKind == JsonValueKind.Null && IsRequired(field))

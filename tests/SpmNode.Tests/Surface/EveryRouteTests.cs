@@ -166,6 +166,16 @@ public sealed class EveryRouteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_known_field_with_the_suffix_Id_is_a_misspelling()
+    {
+        var create = routes.Single(one => $"{one.Operation}" == "POST /v1/disks").Operation;
+
+        var (_, text, _) = await CallAsync(create, Role.Admin, """{"name":"a","sizeBytes":1048576,"templateId":"base"}""");
+
+        Assert.Matches("^400.*Did you mean", text);
+    }
+
+    [Fact]
     public async Task Each_route_has_the_body_limit_that_the_manual_states()
     {
         var manual = await File.ReadAllTextAsync(Clone.At("docs/limits.md"), Stop);
