@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Disks;
 using static OvirtSpm.SpmNode.Cli.DiskCall;
 
@@ -88,7 +89,15 @@ static class DiskVerbs
                 await using var pool = call.Open(writes: true);
                 await TemplateVerbs.FetchIfElsewhereAsync(pool, below, call.AsJson, call.Stop);
             }
-            await call.ChangeAsync("creating", new CreateDiskRequest(called, bytes, parsed.GetValue(format)!, below), Created);
+            try
+            {
+                await call.ChangeAsync("creating", new CreateDiskRequest(called, bytes, parsed.GetValue(format)!, below), Created);
+            }
+            catch (Refusal taken) when (taken.Reason == UniqueNames.InUse && NamesOnHost.ChosenForUser is { } domain)
+            {
+                throw Refusal.Conflict($"a disk named '{called}' already exists in domain '{domain}'. Choose another name, or name "
+                    + "another domain with --domain. Only 'spm volume create' allows a duplicate in one domain.").Because(taken.Reason);
+            }
         }).In(parsed => new DomainScope.NewVolume(UniqueAlias: parsed.GetValue(name), Parent: parsed.GetValue(template)));
     }
 

@@ -5,6 +5,9 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>A user who omits <c>--domain</c> addresses disks by name alone, so a new name must be free in the other domains too.</summary>
 static class NamesOnHost
 {
+    /// <summary>The domain that the command has chosen among several; null if the user has named it, or there is only one.</summary>
+    public static string? ChosenForUser => DomainRoute.Current is { IsNamed: false, All.Count: > 1 } route ? route.Chosen?.Name : null;
+
     /// <param name="volume">The volume that is to get the name; null if it does not exist yet.</param>
     /// <param name="isTemplate">Templates may share a name.</param>
     public static async Task RefuseTakenAsync(string name, string? volume = null, bool isTemplate = false)
