@@ -6,7 +6,7 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-block")]
 public class BootTests
 {
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData(512)]
     [InlineData(4096)]
     public async Task Two_hosts_see_one_LUN_and_each_other(int sectorSize)

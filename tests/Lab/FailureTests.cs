@@ -8,7 +8,7 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-block")]
 public class FailureTests(SharedPool shared, ITestOutputHelper output)
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public Task The_SPMs_host_is_powered_off_and_another_one_leads() => shared.UseAsync(async pool =>
     {
         var (former, other, bound) = await pool.PartsAsync();

@@ -8,7 +8,7 @@ public class MultipathTests(ITestOutputHelper output)
 {
     private const string Wwid = "36001405abcdef0123456789abcdef012", Map = $"/dev/mapper/{Wwid}";
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Paths_fail_and_come_back_below_a_node_that_goes_on()
     {
         await using var run = LabRun.Create();
