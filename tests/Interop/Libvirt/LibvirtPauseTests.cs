@@ -47,8 +47,7 @@ public sealed class LibvirtPauseTests
     {
         await using var pool = await LibvirtPool.StartAsync("file");
         var a = pool.A;
-        await File.WriteAllBytesAsync($"{pool.Folder}/boot", BootSectorGuest.BootDisk(0, 224 << 11));
-        await pool.CreateGuestAsync();
+        await pool.InstallAsync();
         await a.WatchesAsync();
         await a.DoAsync("spm disk snapshot db before");
 
