@@ -20,10 +20,14 @@ static partial class AnswerFacts
         }
         if (answer.ExitCode == 0)
         {
-            return [.. answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(row => $"row {Normalize(row)}")];
+            return [.. answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).SelectMany(FactsOfRow)];
         }
         return ParseJson(answer.Error.Split('\n')[^1]) is { } error ? [.. Fields(error, "")] : [];
     }
+
+    /// <summary>A line with several commands can print both text and JSON.</summary>
+    static IEnumerable<string> FactsOfRow(string row) =>
+        ParseJson(row) is { ValueKind: JsonValueKind.Object } reply ? Fields(reply, "") : [$"row {Normalize(row)}"];
 
     static JsonElement? ParseJson(string text)
     {
