@@ -52,9 +52,7 @@ abstract record RestorePlan
         {
             obstacle ??= "it has another name, and the original's domain is not attached";
         }
-        var isNameFree = !rivals.Exists(one => one.Alias == backup.Alias);
-        var newName = alias ?? (isNameFree ? backup.Alias : null);
-        return obstacle is null ? Recreate.Of(backup, newName, volumes) : new NewDisk(obstacle);
+        return obstacle is null ? Recreate.Of(backup, alias, volumes, rivals) : new NewDisk(obstacle);
     }
 
     /// <summary>Two disks with one id would have the same path.</summary>
@@ -137,9 +135,10 @@ abstract record RestorePlan
     /// <param name="TakenUuids">The UUIDs of the existing volumes.</param>
     public sealed record Recreate(string? Alias, IReadOnlySet<string> TakenUuids) : RestorePlan
     {
-        public static Recreate Of(BackupManifest backup, string? alias, List<VolumeReply> volumes)
+        /// <param name="rivals">Those of the volumes whose names the disk must not take.</param>
+        public static Recreate Of(BackupManifest backup, string? alias, List<VolumeReply> volumes, List<VolumeReply> rivals)
         {
-            var former = volumes.Exists(one => one.Alias == backup.Alias) ? null : backup.Alias;
+            var former = rivals.Exists(one => one.Alias == backup.Alias) ? null : backup.Alias;
             return new(alias ?? former, volumes.Select(one => one.Volume).ToHashSet());
         }
 

@@ -13,7 +13,7 @@ static class RollbackPlan
         List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
         if (RestorePlan.ObstacleToId(backup, volumes, silent) is not { } obstacle)
         {
-            return RestorePlan.Recreate.Of(backup, alias: null, volumes);
+            return RestorePlan.Recreate.Of(backup, alias: null, volumes, rivals: volumes);
         }
         if (isReadOnly)
         {
