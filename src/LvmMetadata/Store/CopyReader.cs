@@ -88,7 +88,8 @@ internal static class CopyReader
             "than another one writes. Check this host's paths to the storage, and try again.");
     }
 
-    private static async ValueTask<CopyRead> ReadOnceAsync(IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known, VolumeGroup? earlier)
+    private static async ValueTask<CopyRead> ReadOnceAsync(
+        IPvArea pv, DiskArea area, HeaderRead read, CopyRead? known, VolumeGroup? earlier)
     {
         if (read.Error != HeaderError.None)
         {

@@ -4,7 +4,9 @@ namespace OvirtSpm.LvmMetadata.Store;
 /// <param name="LimitBytes">The largest text that fits into every copy (R4).</param>
 public readonly record struct MetadataRoom(long LimitBytes)
 {
-    /// <summary>The limit for guests' extends. The rest is for the tags of takeovers and deletions, without which no room is freed.</summary>
+    /// <summary>
+    /// The limit for guests' extends. The rest is for the tags of takeovers and deletions, without which no room is freed.
+    /// </summary>
     public long GuestBytes => LimitBytes - Math.Min(4096, LimitBytes / 200);
 
     /// <summary>The limit for all other allocations.</summary>

@@ -6,7 +6,8 @@ namespace OvirtSpm.Interop.Released.Transcripts;
 /// <summary>What one shell line returned. A recording has one of these in each line, as JSON.</summary>
 sealed record Answer(string Line, int ExitCode, string Output, string Error)
 {
-    static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    static readonly JsonSerializerOptions Options =
+        new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     public static Answer Parse(string json) => JsonSerializer.Deserialize<Answer>(json, Options)!;
 
