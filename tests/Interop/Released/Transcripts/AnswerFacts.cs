@@ -9,8 +9,8 @@ static partial class AnswerFacts
     /// <summary>These fields hold messages, whose wording may change.</summary>
     static readonly string[] Messages = [".error", ".text", ".warnings[]"];
 
-    /// <summary>A forecast exists only if the space has shrunk quickly enough.</summary>
-    const string Forecast = "secondsToFull";
+    /// <summary>A forecast exists only if the space has shrunk quickly enough. These are its field and its metric.</summary>
+    const string Forecast = "secondsToFull", ForecastMetric = "spm_space_full_in_seconds";
 
     public static HashSet<string> Of(Answer answer)
     {
@@ -20,7 +20,8 @@ static partial class AnswerFacts
         }
         if (answer.ExitCode == 0)
         {
-            return [.. answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).SelectMany(FactsOfRow)];
+            var rows = answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            return [.. rows.Where(row => !row.Contains(ForecastMetric, StringComparison.Ordinal)).SelectMany(FactsOfRow)];
         }
         return ParseJson(answer.Error.Split('\n')[^1]) is { } error ? [.. Fields(error, "")] : [];
     }

@@ -77,6 +77,12 @@ public sealed class TranscriptTests
         Assert.Equal(lost, AnswerFacts.Of(then).Except(AnswerFacts.Of(then with { Output = now })).SingleOrDefault());
     }
 
+    [Theory]
+    [InlineData("""{"secondsToFull":60}""", "{}")]
+    [InlineData("# TYPE spm_space_full_in_seconds\nspm_space_full_in_seconds{domain=\"nas\"}\nspm_epoch", "spm_epoch")]
+    public void A_forecast_depends_on_the_machines_speed_and_is_not_compared(string then, string now) =>
+        Assert.Equal(AnswerFacts.Of(new Answer("line", 0, then, "")), AnswerFacts.Of(new Answer("line", 0, now, "")));
+
     static async Task<List<Answer>> RecordAsync(Transcript transcript)
     {
         DemoTools.Need("qemu-system-x86_64", "qemu-img", "qemu-storage-daemon", "virsh", "curl", "jq");
