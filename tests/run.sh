@@ -115,6 +115,10 @@ start_job() {
     # so their idle threads sleep instead of spinning. They map compiled code once, and a killed one leaves no debugger pipes behind.
     local -x DOTNET_TC_CallCountThreshold=800 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
     local -x DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0
+    # Their precompiled code is fast enough, and counting calls to compile it again would cost a seventh of the suites' CPU time.
+    if [[ $suite != default && $explicit == off ]] && among "${1#*.}" Interop Local.Tests SanlockInterop Walk; then
+        local -x DOTNET_TC_CallCounting=0
+    fi
     # OpenSSL would parse all of the system's CAs at each start of a node. Only the package's build needs them, for NuGet.
     [[ $suite == product || $explicit != off ]] || local -x SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/nonexistent
     # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.

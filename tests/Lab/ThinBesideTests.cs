@@ -9,7 +9,7 @@ public class ThinBesideTests(SharedThin shared)
 {
     private const string Domain = "--domain vg:data";
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Killed_while_it_makes_a_volume_it_leaves_all_of_it_or_nothing() => shared.UseAsync(lab => WalkAsync(lab, async () =>
     {
         await lab.KillAsync("lvcreate *", $"volume create --size 100M --alias first {Domain}");

@@ -35,7 +35,7 @@ public sealed class SnapshotDriveTests
 
     [Theory]
     [InlineData("")]
-    [InlineData("--read-only")]
+    [InlineData("--read-only", Explicit = true)]
     public async Task An_NBD_element_is_corrected_after_a_merge_and_a_move(string mode)
     {
         await using var pool = await LibvirtPool.StartAsync("block", "file");
@@ -63,9 +63,9 @@ public sealed class SnapshotDriveTests
     }
 
     [Theory]
-    [InlineData("block", "true")]
+    [InlineData("block", "true", Explicit = true)]
     [InlineData("block", "spm disk create db 16M; spm guest attach vm db; spm guest register vm")]
-    [InlineData("file", "true")]
+    [InlineData("file", "true", Explicit = true)]
     public async Task A_node_labels_the_read_only_sources_that_an_earlier_release_has_defined(string kind, string register)
     {
         await using var pool = await LibvirtPool.StartAsync(kind);
@@ -87,7 +87,7 @@ public sealed class SnapshotDriveTests
     }
 
     [Theory]
-    [InlineData("block")]
+    [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task G7_a_saved_guest_resumes_after_a_snapshot_of_its_read_only_disk_but_not_after_a_change(string kind)
     {
@@ -118,7 +118,7 @@ public sealed class SnapshotDriveTests
     }
 
     [Theory]
-    [InlineData("--read-only")]
+    [InlineData("--read-only", Explicit = true)]
     [InlineData("")]
     public async Task G7_a_saved_guest_does_not_resume_on_the_original_of_its_deleted_branch(string mode)
     {

@@ -10,7 +10,7 @@ public sealed class AttachmentTests
 {
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_guest_with_two_disks_follows_its_attachments_and_only_an_idle_one_gives_way(string kind)
     {
         await using var pool = await LivePool.StartAsync(kind, 2, "db", "raw");

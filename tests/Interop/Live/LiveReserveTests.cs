@@ -11,7 +11,7 @@ public sealed class LiveReserveTests
     const string Reserved = "reserved for running guests";
 
     [Theory]
-    [InlineData(0)]
+    [InlineData(0, Explicit = true)]
     [InlineData(200)]
     public async Task Maintenance_that_does_not_fit_is_refused_before_it_changes_anything(int reserveMib)
     {
@@ -40,7 +40,7 @@ public sealed class LiveReserveTests
 
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_compaction_pauses_at_the_reserve_and_can_be_undone_or_continued(string kind)
     {
         using var small = kind == "file" ? await SmallFileSystem.MountAsync(1L << 30) : null;

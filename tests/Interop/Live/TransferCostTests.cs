@@ -47,7 +47,7 @@ public sealed class TransferCostTests
 
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task G8_a_stopped_disk_with_subclusters_is_not_read_until_it_changes(string kind)
     {
         await using var started = pool = await LivePool.StartAsync(kind, hosts: 1, ioTimeout: 3, "db");
@@ -84,7 +84,7 @@ public sealed class TransferCostTests
 
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_guest_survives_pulls_in_a_domain_with_subclusters(string kind)
     {
         await using var started = pool = await LivePool.StartAsync(kind, hosts: 1, ioTimeout: 3, "db");

@@ -8,7 +8,7 @@ public sealed class HousekeepingTests
 {
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_host_is_forgotten_and_the_timeouts_change_without_the_loss_of_tokens_or_events(string kind)
     {
         await using var cluster = await (kind == "file" ? NodeCluster.InDirectoryAsync() : NodeCluster.CreateAsync());

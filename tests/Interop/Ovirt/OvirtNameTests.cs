@@ -7,7 +7,7 @@ namespace OvirtSpm.Interop.Ovirt;
 public sealed class OvirtNameTests
 {
     [Theory]
-    [InlineData("block")]
+    [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task The_name_in_a_lower_layer_means_the_top_before_and_after_every_change(string kind)
     {

@@ -48,7 +48,7 @@ internal sealed record Mutant(
             "terms.Add(fence);\n            return Arm(expiresAt);", "terms.Add(fence);\n            return null;"),
         new("watchdog-never-fed", "R21: renewals do not move the watchdog",
             "src/Coordination", "Hosts/DeadlineEnforcer.cs",
-            "if (armed.Count > 0)\n            {\n                Arm(expiresAt);", "if (armed.Count > 9)\n            {\n                Arm(expiresAt);", IsQuick: true),
+            "if (armed.Count > 0)\n            {\n                Arm(expiresAt);", "if (armed.Count > 9)\n            {\n                Arm(expiresAt);"),
         new("release-before-writes-return", "R8: the lease is given back while a write is under way",
             "src/Node", "Roles/SpmRole.Leading.cs",
             "await Task.WhenAny(membership.Guard.EndAsync(fence, membership.ControlArea.WhenControlWritesReturnedAsync), lost);",

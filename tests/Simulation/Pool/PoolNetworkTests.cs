@@ -57,14 +57,16 @@ public class PoolNetworkTests(ITestOutputHelper output)
         Assert.Equal(epoch, world.Leader?.LeadingTerm?.Fence.Epoch);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(33, 30)]
+    [InlineData(63, 70, Explicit = true)]
     [Trait("part", "seeds")]
     [Trait("suite", "sim")]
-    public void Networks_that_fail_in_parts_leave_one_SPM_that_others_reach()
+    public void Networks_that_fail_in_parts_leave_one_SPM_that_others_reach(int firstSeed, int seeds)
     {
         foreach (var hosts in (int[])[3, 5])
         {
-            var campaign = new Campaign(firstSeed: 33, seeds: 100, hosts, cuts: true);
+            var campaign = new Campaign((ulong)firstSeed, seeds, hosts, cuts: true);
             campaign.Run(threads: 2);
             output.WriteLine($"{hosts} hosts: {string.Join(", ", campaign.SeedsWith.Select(with => $"{with.Key} {with.Value}"))}");
             Assert.True(campaign.Failure is null, $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1 --hosts {hosts} --cuts --trace: {campaign.Failure?.Verdict}");
