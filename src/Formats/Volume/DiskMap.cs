@@ -1,3 +1,7 @@
+using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
 namespace OvirtSpm.Formats.Volume;
 
 /// <summary>What a volume is to the disks of its domain.</summary>
@@ -28,6 +32,9 @@ public enum DiskPart
 /// <remarks>The list must contain whole images. Each image is examined when it is first needed.</remarks>
 public sealed class DiskMap
 {
+    /// <summary>A loop over all guests asks for the map of one list once for each disk.</summary>
+    private static readonly ConditionalWeakTable<VolumeInfo[], DiskMap> OfImmutableLists = [];
+
     private readonly IReadOnlyList<VolumeInfo> volumes;
     private readonly Dictionary<Guid, Lazy<ImageDisks>> images;
 
@@ -40,7 +47,14 @@ public sealed class DiskMap
     /// <summary>The tops of all disks, with the templates and guest records.</summary>
     public IEnumerable<VolumeInfo> Tops => images.Values.SelectMany(image => image.Value.Tops);
 
-    public static DiskMap Of(IEnumerable<VolumeInfo> volumes) => new([.. volumes]);
+    /// <summary>The volumes' images, by each UUID and each disk id that a volume has.</summary>
+    private ILookup<Guid?, Guid> Mentions => field ??= volumes
+        .SelectMany(volume => new[] { volume.Uuid, volume.Slot.DiskId() }, (volume, id) => (Id: id, Image: ImageOf(volume)))
+        .ToLookup(mention => mention.Id, mention => mention.Image);
+
+    public static DiskMap Of(IEnumerable<VolumeInfo> volumes) => volumes is ImmutableArray<VolumeInfo> list
+        ? OfImmutableLists.GetValue(ImmutableCollectionsMarshal.AsArray(list)!, array => new DiskMap([.. array]))
+        : new DiskMap([.. volumes]);
 
     /// <summary>Whether a layer is named like a disk, rather than after one.</summary>
     public static bool HasOwnName(VolumeInfo layer) =>
@@ -134,12 +148,8 @@ public sealed class DiskMap
 
     private static Guid Inverse(Guid uuid) => new([.. uuid.ToByteArray().Select(part => (byte)~part)]);
 
-    private IEnumerable<ImageDisks> ImagesThatMention(Guid id)
-    {
-        var text = $"{id}";
-        var labeled = volumes.Where(one => one.Uuid == id || one.Slot?.Description.Contains(text, StringComparison.Ordinal) == true);
-        return labeled.Select(ImageOf).Prepend(id).Distinct().Where(images.ContainsKey).Select(image => images[image].Value);
-    }
+    private IEnumerable<ImageDisks> ImagesThatMention(Guid id) =>
+        Mentions[id].Prepend(id).Distinct().Where(images.ContainsKey).Select(image => images[image].Value);
 
     /// <remarks>A volume that is not in the list, for example because it has just been deleted, is examined by itself.</remarks>
     private ImageDisks Around(VolumeInfo volume) =>
