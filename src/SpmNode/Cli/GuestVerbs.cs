@@ -2,6 +2,7 @@ using System.CommandLine;
 using OvirtSpm.Guests;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -64,7 +65,7 @@ static class GuestVerbs
             }
             await PrintAsync(parsed, node, await node.GuestsAsync());
         });
-        return command.In(DomainScope.All);
+        return command.In(parsed => parsed.GetValue(all) ? new DomainScope.Concurrent(DomainQuery.ScanTimeout) : DomainScope.All);
     }
 
     static Command Forget()

@@ -46,9 +46,10 @@ static class TaskVerbs
     static async Task<IReadOnlyList<TaskReply>> ListAsync(NodeClient node)
     {
         var leading = await node.TasksAsync();
+        var context = CommandContext.Create();
         var others = await Task.WhenAll(
-            PoolHosts.TasksAsync(TokenClient.OfUser, node, host => host.GuestTasksAsync()),
-            PoolHosts.TasksAsync(TokenClient.OfUser, node, host => host.DiskTasksAsync()));
+            PoolHosts.TasksAsync(context, node, host => host.GuestTasksAsync()),
+            PoolHosts.TasksAsync(context, node, host => host.DiskTasksAsync()));
         return [.. leading, .. others.SelectMany(some => some)];
     }
 

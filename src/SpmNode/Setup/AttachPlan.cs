@@ -146,6 +146,11 @@ sealed class AttachPlan(
 
         var returning = await ReadAsync(address, new ListVolumesRequest());
         var answers = await DomainQuery.AskAsync(host.All, (domain, _) => AskAsync(domain, new ListVolumesRequest()), StorageTimeout);
+        foreach (var silent in answers.Where(answer => answer.Failure is not null))
+        {
+            CommandContext.Note($"warning: it is unknown whether domain '{silent.Domain.Name}' has disks or guests of the new one, too: "
+                + silent.Failure!.Message);
+        }
         var ids = UniqueIn(answers.SelectMany(answer => answer.Value ?? [])).Select(IdOf);
         return [.. UniqueIn(returning).IntersectBy(ids, IdOf)];
     }

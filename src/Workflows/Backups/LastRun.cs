@@ -9,6 +9,9 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="disks">The guest's writable disks.</param>
 sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupDisk> disks)
 {
+    /// <summary>The hosts that did not say whether they have run the guest.</summary>
+    readonly HashSet<string> unasked = [];
+
     /// <param name="node">The node that has exported <paramref name="own"/>.</param>
     /// <returns>The archive of the last run's host, or else this host's with a <see cref="GuestArchive.FirmwareFault"/>.</returns>
     public async Task<GuestArchive> ArchiveAsync(NodeClient node, GuestArchive own)
@@ -27,7 +30,8 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
         }
         // No host can prove it, for example after a resize. Outdated keys are worth more than none.
         var (users, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disks[0].Top.Volume);
-        var others = users.Select(user => user.Host).Union(runs.Keys).Union(silent).Except([self]).Select(name => $"'{name}'").ToList();
+        var candidates = users.Select(user => user.Host).Union(runs.Keys).Union(silent).Union(unasked);
+        var others = candidates.Except([self]).Select(name => $"'{name}'").ToList();
         return others is [] ? own : own with { FirmwareFault = $"may have older firmware state than {string.Join(" or ", others)}" };
     }
 
@@ -41,10 +45,18 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
         {
             var step = new DefinitionStep(DefinitionAction.RanLast, $"{guest.Uuid}", Names: [.. inDomain]);
             replies.AddRange(await PoolHosts.CollectAsync<DefinitionStepReply>(
-                context.Connect, inDomain.Key, hosts, async there => [await there.StepAsync(step)]));
+                context.Connect, inDomain.Key, hosts, async there => [await there.StepAsync(step)], NoteSilence));
         }
         return replies.Where(reply => reply.Names is [_]).GroupBy(reply => reply.Names![0])
             .ToDictionary(host => host.Key, host => host.Count(reply => reply.RanLast == true) == domains.Count);
+    }
+
+    void NoteSilence(string host, Refusal failed)
+    {
+        if (failed.Code == RefusalCode.Unavailable)
+        {
+            unasked.Add(host);
+        }
     }
 
     /// <returns>Null if that host's libvirt does not have the guest any more.</returns>

@@ -51,7 +51,7 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
     public async Task<DrainDeviceReply> CancelAsync()
     {
         // The next batch of a running drain would close the LUN again. Its task may name the LUN differently, so stop them all.
-        var tasks = await PoolHosts.TasksAsync(context.Connect, node, host => host.DiskTasksAsync());
+        var tasks = await PoolHosts.TasksAsync(context, node, host => host.DiskTasksAsync());
         foreach (var running in tasks.Where(task => task is { Kind: Kind, HasEnded: false }))
         {
             await node.EndTaskAsync(running.Task);

@@ -109,7 +109,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             _ => (request.Disk, ""),
         };
         var digest = $"{RequestId.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
-        var others = await PoolHosts.TasksAsync(ContextOf(caller).Connect, own, host => host.DiskTasksAsync());
+        var others = await PoolHosts.TasksAsync(ContextOf(caller), own, host => host.DiskTasksAsync());
         if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
         {
             return same;

@@ -51,7 +51,7 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
     /// <summary>A move outlives the drain that started it, which then has not updated libvirt's definitions.</summary>
     async Task RelinkEarlierMovesAsync(IEnumerable<(DomainNode Domain, IReadOnlyList<VolumeReply> Volumes)> targets)
     {
-        var liveTasks = await PoolHosts.TasksAsync(context.Connect, node, host => host.GuestTasksAsync());
+        var liveTasks = await PoolHosts.TasksAsync(context, node, host => host.GuestTasksAsync());
         foreach (var (domain, volumes) in targets)
         {
             await using var there = context.Connect(domain.Url);

@@ -14,6 +14,9 @@ static class DomainQuery
             && seconds is > 0 and <= 3600 ? seconds
         : throw Refusal.Invalid($"SPM_DOMAIN_TIMEOUT is '{given}', but must be a number of seconds, at most 3600."));
 
+    /// <summary>For a request that may have to read the record of every guest.</summary>
+    public static TimeSpan ScanTimeout => TimeSpan.FromSeconds(Math.Max(10, Timeout.TotalSeconds));
+
     public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
         ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
         AskAsync(domains, async (domain, _) =>

@@ -33,11 +33,17 @@ static class PoolHosts
         }
     }
 
-    /// <summary>The tasks of every host that responds and knows the route.</summary>
+    /// <summary>The tasks of every host that knows the route, with a warning for each host that does not answer.</summary>
     public static async Task<List<TaskReply>> TasksAsync(
-        ConnectNode connect, NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask)
+        WorkflowContext context, NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask)
     {
-        var hosts = (await node.HostsAsync()).Where(MayAnswer).Select(host => $"{host.HostId}");
-        return await CollectAsync(connect, node.Address, hosts, ask);
+        var names = (await node.HostsAsync()).Where(MayAnswer).ToDictionary(host => $"{host.HostId}", host => host.Name);
+        return await CollectAsync(context.Connect, node.Address, names.Keys, ask, (host, failed) =>
+        {
+            if (failed is { IsUnknownRoute: false, Code: RefusalCode.Unavailable })
+            {
+                context.WarnOnce($"the tasks of '{names[host]}' are unknown, because no answer came from there");
+            }
+        });
     }
 }
