@@ -87,8 +87,12 @@ public sealed record VolumeReply(
         VirtualSizeBytes: 0, AllocatedBytes: 0, MaximumBytes: 0, Slot: null, "merged", ActiveOn: [], Problems: []);
 }
 
-public sealed record ListVolumesRequest : IPoolRequest<IReadOnlyList<VolumeReply>>
+/// <param name="StaleSizes">Accepts outdated sizes of files, so that a large directory is not read again.</param>
+public sealed record ListVolumesRequest(bool? StaleSizes = null) : IPoolRequest<IReadOnlyList<VolumeReply>>
 {
+    /// <summary>For a caller that needs only the names, states and chains.</summary>
+    public static ListVolumesRequest WithoutSizes => new(StaleSizes: true);
+
     bool IPoolRequest.OnlyReads => true;
 }
 

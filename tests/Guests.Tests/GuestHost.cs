@@ -161,14 +161,33 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     async Task RunAsync(TimeProvider clock)
     {
-        var lun = world.Lun.OpenAgain();
-        lun.BeforeWrite = (lane, offset) => lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
-        lun.BeforeRead = offset => _ = unreadable.Contains(offset) ? throw new IOException("no path") : 0;
-        onKill.Add(lun.UnlockAll);
         var meter = new Meter("test");
         meter.Dispose();
-        var (domain, log) = (await PoolDomain.OpenAsync(lun), new LineLog((_, line) => world.Trace($"host {id}: {line}")));
+        var log = new LineLog((_, line) => world.Trace($"host {id}: {line}"));
         var identity = new HostIdentity(id, $"host{id}", "/state", machine, machine, Address, "test");
+        var node = world.DomainDirectory is null
+            ? await CreateOnLunAsync(identity, clock, meter, log)
+            : DirectoryHost.Create(world, await world.OpenDirectoryAsync(), identity, clock, meter, log);
+        var service = new NodeService(
+            node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),
+            guestOperations: self => CreateOperations(node, self));
+        running = (node, service);
+        await await Task.WhenAny(
+            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
+            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default));
+    }
+
+    async Task<HostNode> CreateOnLunAsync(HostIdentity identity, TimeProvider clock, Meter meter, LineLog log)
+    {
+        var lun = world.Lun.OpenAgain();
+        lun.BeforeWrite = (lane, offset) =>
+        {
+            world.Requests++;
+            return lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
+        };
+        lun.BeforeRead = offset => world.Requests += unreadable.Contains(offset) ? throw new IOException("no path") : 1;
+        onKill.Add(lun.UnlockAll);
+        var domain = await PoolDomain.OpenAsync(lun);
         var membership = new Membership(domain, identity, domain.Timing, clock, world.Choice);
         var (leader, active) = (new LeaderState(membership, clock), new ActiveVolumes());
         var maps = new ActivationMaps(domain, id, identity.MapOwner);
@@ -186,14 +205,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         {
             AskHost = (url, request) => PeerAt(url).AskAsync(request),
         };
-        var node = new HostNode(membership, leader, volumes, guests, clock, log);
-        var service = new NodeService(
-            node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),
-            guestOperations: self => CreateOperations(node, self));
-        running = (node, service);
-        await await Task.WhenAny(
-            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
-            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default));
+        return new HostNode(membership, leader, volumes, guests, clock, log);
     }
 
     /// <summary>Replaces <see cref="ManagedDisks.RunAsync"/>, which starts the same jobs on the thread pool.</summary>

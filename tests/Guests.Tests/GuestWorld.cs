@@ -1,5 +1,7 @@
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Files;
+using OvirtSpm.Storage.Files.Kernel;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Guests.Tests;
@@ -15,6 +17,7 @@ sealed class GuestWorld : IDisposable
         Directory.CreateDirectory(Path.Combine(Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath(), $"spm-{Guid.NewGuid():N}"));
 
     readonly List<string> trace = [];
+    readonly List<FileDomain> openDomains = [];
     Action? crash;
     int stepsToCrash;
 
@@ -31,7 +34,7 @@ sealed class GuestWorld : IDisposable
 
     public SimScheduler Scheduler { get; }
 
-    public MemoryLun Lun { get; } = TestDomain.LunAsync().Result;
+    public MemoryLun Lun { get; private init; } = TestDomain.LunAsync().Result;
 
     /// <summary>The first SPM, and the destination of migrations.</summary>
     public GuestHost Spm { get; }
@@ -40,6 +43,12 @@ sealed class GuestWorld : IDisposable
     public GuestHost Source { get; }
 
     public GuestHost[] Hosts => [Spm, Source];
+
+    /// <summary>Null if the domain is on <see cref="Lun"/>.</summary>
+    public string? DomainDirectory { get; private set; }
+
+    /// <summary>The requests that both nodes have sent to the storage.</summary>
+    public int Requests { get; set; }
 
     public bool HasCrashed { get; private set; }
 
@@ -52,6 +61,32 @@ sealed class GuestWorld : IDisposable
         var world = new GuestWorld(seed);
         world.Start();
         return world;
+    }
+
+    /// <summary>A pool without disks.</summary>
+    /// <param name="inDirectory">Uses a domain in a real directory instead of the LUN. It has no crash points.</param>
+    public static GuestWorld StartedEmpty(bool inDirectory)
+    {
+        // Small extents make room for many disks.
+        var world = new GuestWorld { Lun = TestDomain.LunAsync(TestDomain.Uuid, extentBytes: 4 << 20).Result };
+        if (inDirectory)
+        {
+            var parent = Directory.CreateTempSubdirectory("spm-guests-").FullName;
+            using var share = new LinuxShare(parent);
+            var creator = new FileDomainCreator(share, TimeProvider.System, new TestChoice());
+            var name = Task.Run(() => creator.CreateAsync(new FileDomainOptions(TestDomain.Uuid, IoTimeoutSeconds: 5))).Result;
+            world.DomainDirectory = Path.Combine(parent, name);
+        }
+        world.StartHosts();
+        return world;
+    }
+
+    /// <summary>Opens the directory for one node.</summary>
+    public async Task<FileDomain> OpenDirectoryAsync()
+    {
+        var domain = await FileDomain.OpenAsync(BlockingPort.Around<IShare>(new LinuxShare(DomainDirectory!), () => Requests++));
+        openDomains.Add(domain);
+        return domain;
     }
 
     /// <summary>Runs a scenario once for each of its steps with a crash at that step, and finally without a crash.</summary>
@@ -160,14 +195,27 @@ sealed class GuestWorld : IDisposable
         return chain;
     }
 
-    public void Dispose() => directory.Delete(recursive: true);
+    public void Dispose()
+    {
+        directory.Delete(recursive: true);
+        openDomains.ForEach(domain => domain.Dispose());
+        if (DomainDirectory is not null)
+        {
+            Directory.Delete(Path.GetDirectoryName(DomainDirectory)!, recursive: true);
+        }
+    }
 
-    void Start()
+    void StartHosts()
     {
         Spm.Start();
         RunUntil(() => Spm.IsIdle, "an SPM");
         Source.Start();
         RunUntil(() => Source.IsIdle, "the second host");
+    }
+
+    void Start()
+    {
+        StartHosts();
         Await(Spm.CallAsync(node => node.AskAsync(new CreateVolumeRequest(Disk, Image: Disk, DiskBytes, "cow", "db"))));
     }
 }

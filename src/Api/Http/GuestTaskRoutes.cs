@@ -26,7 +26,7 @@ static class GuestTaskRoutes
             (string volume) => Tasks().PrepareMigrationAsync(volume));
         app.MapGet("/v1/backups", Role.Viewer, () => node.Backups?.Ages ?? []);
         app.MapPost("/v1/backups", Role.Operator, "report the backup of {disks}", async (BackupReport report) =>
-            node.Backups?.Record(report, await node.AskAsync(new ListVolumesRequest())) ?? []);
+            node.Backups?.Record(report, await node.AskAsync(ListVolumesRequest.WithoutSizes)) ?? []);
         app.MapGet("/v1/backup-locations", Role.Operator, () => node.Backups?.Locations ?? []);
         app.MapPost("/v1/backup-locations", Role.Operator, "record the backup directory '{path}' of '{machine}'",
             (BackupLocation location) => node.Backups?.Record(location) ?? []);

@@ -17,7 +17,7 @@ static class PoolRoutes
 
     static readonly PoolRoute[] routes =
     [
-        new(Get, "/volumes", Role.Viewer, () => new ListVolumesRequest()),
+        new(Get, "/volumes", Role.Viewer, (bool? staleSizes) => new ListVolumesRequest(staleSizes)),
         new(Get, "/volumes/{volume}", Role.Viewer, (string volume) => new GetVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/check", Role.Viewer, (string volume) => new CheckVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/measure", Role.Viewer, (string volume) => new MeasureVolumeRequest(volume)),

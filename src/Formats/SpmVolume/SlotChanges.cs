@@ -18,9 +18,19 @@ public sealed record SlotChanges(Guid Pool, ulong Epoch, ulong Count, EquatableL
 {
     public const int Capacity = 200;
 
+    /// <summary>Stands for no volume or image. It ends the change that was announced before it.</summary>
+    public const int NoKey = SlotGeometry.FirstSlot;
+
     private const ulong Magic = 0x0A474843534D5053;
     private const uint Version = 1;
     private const int RecentOffset = 48;
+
+    /// <summary>What is announced for an image's directory or a guest's record, in place of a slot. Several UUIDs share a key.</summary>
+    public static int KeyOf(Guid uuid)
+    {
+        var hash = uuid.ToByteArray(bigEndian: true).Aggregate(0u, (sum, part) => unchecked(sum * 31 + part));
+        return NoKey + 1 + (int)(hash % (SlotGeometry.LastSlot - NoKey));
+    }
 
     public SlotChanges With(int slot) => this with { Count = Count + 1, Recent = new([slot, .. Recent.Take(Capacity - 1)]) };
 

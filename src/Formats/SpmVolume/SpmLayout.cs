@@ -12,6 +12,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   3 MiB      the term sector                    zeros until a pool uses quick takeover
 ///   4 MiB      activation maps                    512-byte sectors: host h in sectors 2(h − 1), 2(h − 1) + 1; 4096: in sector h − 1
 ///   8 MiB      the last slot changes, one sector  earlier releases ignore it
+///   9 MiB      the last changes of guests         host h in sector h − 1; earlier releases ignore it
 ///   16 MiB     journal, 96 MiB
 ///   112 MiB    member records, first copies       host h in sector h − 1
 ///   113 MiB    member records, second copies      host h in sector h − 1
@@ -41,6 +42,9 @@ public sealed record SpmLayout
 
     /// <summary>The offset of the <see cref="SlotChanges"/>, which the superblock does not list either.</summary>
     public const long SlotChangesOffsetBytes = 8L << 20;
+
+    /// <summary>H18: the offset of each host's <see cref="SlotChanges"/> for the guests' records.</summary>
+    public const long RecordChangesOffsetBytes = 9L << 20;
 
     /// <summary>The number of host ids that have room for a host record and an activation map.</summary>
     public const int Hosts = DomainLimits.MaximumHostId;

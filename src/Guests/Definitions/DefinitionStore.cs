@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 
@@ -48,6 +50,9 @@ sealed class DefinitionStore(AttachmentService disks)
 
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<Guid, RegisteredGuest> seen = [];
+    readonly ChangeCache<Dictionary<int, SlotChanges>, GuestRecord> scanned = new(RecordChanges.Between);
+
+    public RecordChanges Changes { get; } = new(disks.Host.Membership);
 
     /// <summary>The guests as they were last read or written.</summary>
     public IEnumerable<RegisteredGuest> Seen => seen.Values;
@@ -64,11 +69,11 @@ sealed class DefinitionStore(AttachmentService disks)
     {
         var volumes = In(all).ToList();
         var before = new Dictionary<Guid, RegisteredGuest>(seen);
-        var scanned = volumes is [] ? null : await host.Volumes.GuestVolumes.ScanAsync(volumes);
+        var records = volumes is [] ? [] : await ScanAsync(volumes);
         List<RegisteredGuest> found = [];
         foreach (var volume in volumes.UnionBy(Seen.Select(guest => guest.Volume), volume => volume.Uuid))
         {
-            if (scanned?.GetValueOrDefault(volume.Uuid) is { } record)
+            if (records.GetValueOrDefault(volume.Uuid) is { } record)
             {
                 found.Add(Remember(new(volume, record), before.GetValueOrDefault(volume.Uuid)));
                 continue;
@@ -102,10 +107,13 @@ sealed class DefinitionStore(AttachmentService disks)
                     var now = guest with { Record = await GuestRecord.ReadAsync(table) };
                     if (await change(now) is { } next && next != now.Record)
                     {
-                        // R12: slow storage may have delayed this call past the deadline.
-                        disks.RefuseUnready(needsHostId: true);
                         now = now with { Record = next with { Sequence = (now.Record?.Sequence ?? 0) + 1 } };
-                        await now.Record!.WriteAsync(table);
+                        await Changes.WriteAsync(guest.Volume.Uuid, () =>
+                        {
+                            // R12: slow storage may have delayed this call past the deadline.
+                            disks.RefuseUnready(needsHostId: true);
+                            return now.Record!.WriteAsync(table);
+                        });
                     }
                     return seen[guest.Volume.Uuid] = now;
                 });
@@ -143,13 +151,33 @@ sealed class DefinitionStore(AttachmentService disks)
         seen.TryRemove(guest.Volume.Uuid, out _);
     }
 
-    public async Task<RegisteredGuest> ReadAsync(VolumeInfo volume) =>
-        seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
+    public async Task<RegisteredGuest> ReadAsync(VolumeInfo volume)
+    {
+        // Damage that this read finds must show in the next scan, too.
+        scanned.Forget(volume.Uuid);
+        return seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
+    }
+
+    /// <summary>H18: reads only the records that a host has changed since the last scan.</summary>
+    async Task<Dictionary<Guid, GuestRecord>> ScanAsync(List<VolumeInfo> volumes)
+    {
+        var changes = await Changes.ReadAsync();
+        var records = scanned.Confirm(changes, volumes.Select(volume => volume.Uuid).ToHashSet());
+        if (volumes.FindAll(volume => !records.ContainsKey(volume.Uuid)) is [_, ..] unknown)
+        {
+            foreach (var (volume, record) in await host.Volumes.GuestVolumes.ScanAsync(unknown))
+            {
+                records[volume] = record;
+                scanned.Keep(changes, volume, record);
+            }
+        }
+        return records;
+    }
 
     /// <summary>A record that this host has written or deleted during a scan is newer than the scan's, and is not replaced.</summary>
-    RegisteredGuest Remember(RegisteredGuest scanned, RegisteredGuest? before)
+    RegisteredGuest Remember(RegisteredGuest found, RegisteredGuest? before)
     {
-        _ = before is null ? seen.TryAdd(scanned.Volume.Uuid, scanned) : seen.TryUpdate(scanned.Volume.Uuid, scanned, before);
-        return scanned;
+        _ = before is null ? seen.TryAdd(found.Volume.Uuid, found) : seen.TryUpdate(found.Volume.Uuid, found, before);
+        return found;
     }
 }

@@ -19,6 +19,9 @@ sealed class DefinitionUpkeep(
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<(Guid Volume, string What), string> problems = [];
 
+    /// <summary>The guest volumes that had no valid record in the last round.</summary>
+    HashSet<Guid> missing = [];
+
     public IEnumerable<WarningReply> Warnings => problems.Where(one => store.Seen.Any(guest => guest.Volume.Uuid == one.Key.Volume))
         .Select(one => new WarningReply(one.Key.What == Edits ? WarningReply.Note : WarningReply.Bad, one.Value));
 
@@ -50,6 +53,7 @@ sealed class DefinitionUpkeep(
 
     async Task PublishAllAsync()
     {
+        await store.Changes.BeginAsync();
         if (!folder.HasLibvirt && !folder.Published.Any() && !store.Seen.Any())
         {
             // Reading all slots is not free, and this host has no use for the files.
@@ -57,7 +61,10 @@ sealed class DefinitionUpkeep(
         }
         var all = await host.Volumes.ReadAsync();
         var guests = await store.ReadAllAsync(all);
-        foreach (var guest in guests)
+        // A guest that is being registered has its volume before its record, so a missing record counts only in a second round.
+        var missingBefore = missing;
+        missing = [.. guests.Where(guest => guest.Record is null).Select(guest => guest.Volume.Uuid)];
+        foreach (var guest in guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)))
         {
             await PublishAsync(guest, all);
             await TryAsync(guest, Completing, () => RecordDiskIdsAsync(guest, all));

@@ -28,6 +28,9 @@ interface ILiveVolumes
     /// <param name="mayPunch">QEMU does not write the overlay's zeros as data.</param>
     Task<long> RawGrowthAsync(VolumeInfo overlay, VolumeInfo raw, bool mayPunch, CancellationToken stop) => Task.FromResult(0L);
 
+    /// <summary>Returns the volume with its current allocation. A file grows without a change that <see cref="ReadAsync"/> sees.</summary>
+    Task<VolumeInfo> MeasureAsync(VolumeInfo volume) => Task.FromResult(volume);
+
     /// <summary>Reads all volumes of the pool from the storage.</summary>
     Task<IReadOnlyList<VolumeInfo>> ReadAsync();
 

@@ -63,7 +63,12 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         var chains = named.Count > 0
             ? named.Select(volume => ChainWith(graph, volume.Uuid) ?? throw Refusal.Conflict($"guest '{Name}' does not have volume {volume.Name} open through this node."))
             : graph.Chains.Where(chain => !chain.Images[0].ReadOnly && chain.Images.Any(image => VolumeOf(image) is not null)).DistinctBy(chain => chain.Images[0].Node);
-        return chains.Select(chain => Compare(chain, all)).ToList() is { Count: > 0 } disks ? disks
+        List<LiveDisk> disks = [];
+        foreach (var disk in chains.Select(chain => Compare(chain, all)))
+        {
+            disks.Add(disk with { Volumes = await Task.WhenAll(disk.Volumes.Select(host.Volumes.MeasureAsync)) });
+        }
+        return disks.Count > 0 ? disks
             : throw Refusal.Conflict($"guest '{Name}' does not write to any disk that this node serves. "
                 + "Watch it from the node that activated its disks, and send the request there.");
     }

@@ -57,7 +57,7 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
             return;
         }
         await other.EndTaskAsync(copy);
-        var unused = (await other.AskAsync(new ListVolumesRequest())).Where(volume => volume.State == "arriving");
+        var unused = (await other.AskAsync(ListVolumesRequest.WithoutSizes)).Where(volume => volume.State == "arriving");
         foreach (var snapshot in snapshots.Select(uuid => $"{uuid}").Intersect(unused.Select(volume => volume.Volume)))
         {
             if (unused.Any(copy => copy.Volume == snapshot && copy.Protected == true))

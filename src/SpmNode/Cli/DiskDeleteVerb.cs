@@ -27,7 +27,7 @@ static class DiskDeleteVerb
             var request = new DeleteDiskRequest(parsed.GetValue(wipe), parsed.GetValue(discard)) { Disk = disk.Volume };
             var deleted = (await call.RunAsync("deleting", request)).Deleted!;
             call.Print(deleted, $"deleted {noun} '{disk.Name}', {SizeText.Format(deleted.FreedBytes)} freed");
-            var left = disk.Snapshots is [] ? [] : (await call.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume);
+            var left = disk.Snapshots is [] ? [] : (await call.AskAsync(ListVolumesRequest.WithoutSizes)).Select(volume => volume.Volume);
             SnapshotsOf(disk).IntersectBy(left, one => one.Volume).Select(one => $"snapshot '{one.Name}' is kept for another disk")
                 .Concat((deleted.NotDiscarded ?? []).Select(lun => $"{lun} does not support discard"))
                 .ToList().ForEach(CommandContext.Note);

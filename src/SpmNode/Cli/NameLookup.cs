@@ -10,7 +10,7 @@ static class NameLookup
     {
         try
         {
-            return new VolumeNames(await node.AskAsync(new ListVolumesRequest()).WaitAsync(Limit));
+            return new VolumeNames(await node.AskAsync(ListVolumesRequest.WithoutSizes).WaitAsync(Limit));
         }
         catch (Exception unread) when (unread is Refusal or TimeoutException)
         {

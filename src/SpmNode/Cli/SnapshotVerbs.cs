@@ -41,7 +41,7 @@ static class SnapshotVerbs
     {
         if (wereIncluded && snapshots is not [])
         {
-            var left = (await pool.AskAsync(new ListVolumesRequest())).Select(volume => volume.Volume).ToHashSet();
+            var left = (await pool.AskAsync(ListVolumesRequest.WithoutSizes)).Select(volume => volume.Volume).ToHashSet();
             snapshots = [.. snapshots.Where(one => left.Contains(one.Volume))];
         }
         if (snapshots is [var newest, ..])

@@ -83,7 +83,7 @@ static class NameCompletion
             Kind.Host => pool is NodeClient node ? (await node.HostsAsync()).Select(host => host.Name) : [],
             Kind.Snapshot => (await pool.AskAsync(new ListSnapshotsRequest(parsed.GetRequiredValue<string>("disk")))).Snapshots
                 .Select(snapshot => snapshot.Name),
-            _ => DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest()))
+            _ => DiskSummary.Of(await pool.AskAsync(ListVolumesRequest.WithoutSizes))
                 .Where(disk => kind == Kind.Disk || disk.Top.Role == "template").Select(disk => disk.Name),
         };
     }

@@ -56,7 +56,7 @@ sealed partial class FileActivator
     /// <param name="formerChild">If set, the volume stays active if it was activated explicitly or has another active child.</param>
     public Task CloseAsync(Guid volume, Guid? formerChild) => ExclusivelyAsync(async () =>
     {
-        var files = formerChild is not null ? await domain.Storage.VolumesAsync() : null;
+        var files = formerChild is not null ? await domain.Storage.RecentAsync() : null;
         bool HasOtherActiveChild(FileTable table) => active.Keys.Any(other => other != formerChild && table.Find(other)?.Parent == volume);
         if (Find(volume) is { } there && (files is null || (there.IsBelow && !HasOtherActiveChild(files))))
         {
@@ -70,7 +70,8 @@ sealed partial class FileActivator
             .Where(user => user.Use != VolumeUse.Work).Select(user => (user.HostId, user.Use != VolumeUse.Read)),
     ];
 
-    async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.VolumesAsync()).File(volume) ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
+    async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.RecentAsync($"{volume}")).File(volume)
+        ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
 
     async Task ExclusivelyAsync(Func<Task> change)
     {

@@ -50,7 +50,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         try
         {
             RefuseWithoutHostId();
-            var before = await domain.Storage.VolumesAsync();
+            var before = await domain.Storage.RecentAsync(reference);
             var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.All);
             var use = readOnly ? VolumeUse.Read : exclusive ? VolumeUse.Exclusive : VolumeUse.Write;
             if (Find(volume.Uuid) is { IsBelow: false } there && there.Entry.Use != use)
@@ -86,7 +86,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 added.Add(new ActiveFile(layer, entry) { IsBelow = !isLeaf });
                 await RefuseUsedAsync(layer, entry, await uses.PutAsync(entry));
             }
-            var now = await domain.Storage.VolumesAsync();
+            var now = await domain.Storage.RecentAsync(chain[0].Info.Name);
             GuestDisk.Usable(now.Find(chain[0].Info.Name), use == VolumeUse.Read, now.All);
             var settled = ChainOf(now, chain[0].Info.Name);
             if (!settled.Select(layer => layer.Uuid).SequenceEqual(chain.Select(layer => layer.Uuid)))
@@ -130,7 +130,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 return;
             }
-            var files = await domain.Storage.VolumesAsync();
+            var files = await domain.Storage.RecentAsync();
             AdoptOrphans(files, volume);
             var chains = active.Values.Where(other => !other.IsBelow && other.Volume != volume && files.Find(other.Volume) is not null)
                 .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
@@ -182,7 +182,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             var found = own.Where(user => user.Owner == machine && Find(user.Volume) is null).ToList();
             if (found.Count > 0)
             {
-                var files = await domain.Storage.VolumesAsync();
+                var files = await domain.Storage.RecentAsync();
                 var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
                 var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
                 active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User)

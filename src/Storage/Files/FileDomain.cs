@@ -22,7 +22,8 @@ sealed class FileDomain : IControlArea
 
     FileDomain(FileStorage storage, IControlDevice ids, IControlDevice leases, IControlDevice named, IControlDevice spm)
     {
-        (Storage, this.ids, this.leases, this.named, this.spm) = (storage, ids, leases, named, spm);
+        Storage = storage with { Cache = new FolderCache(this) };
+        (this.ids, this.leases, this.named, this.spm) = (ids, leases, named, spm);
         (Ids, Leases, ExternalLeases, Spm) = (Whole(ids), Whole(leases), Whole(named), Whole(spm));
         Geometry = LeaseGeometry.For(ids.SectorSize, (int)DomainLimits.AlignmentBytes);
         Timing = TimingOf(storage.Settings!);

@@ -9,6 +9,9 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
 {
     public Guid Uuid => Description.Domain;
 
+    /// <summary>Null for a reader that has not opened the domain's records.</summary>
+    public FolderCache? Cache { get; init; }
+
     /// <exception cref="Refusal">The directory contains no domain, or its metadata is invalid.</exception>
     public static async Task<FileStorage> OpenAsync(IShare share)
     {
@@ -40,15 +43,52 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
         }
     }
 
-    /// <summary>Lists every directory in <c>images</c>, concurrently.</summary>
-    public async Task<IReadOnlyList<ImageFolder>> FoldersAsync()
+    /// <summary>Lists every directory in <c>images</c>.</summary>
+    public async Task<IReadOnlyList<ImageFolder>> FoldersAsync() =>
+        Cache is null ? await ReadFoldersAsync(await FolderNamesAsync()) : await Cache.ReadAsync(rereadAll: true);
+
+    /// <summary>R54: all volumes, with only the directories read again that the SPM has changed. File sizes may be outdated.</summary>
+    /// <param name="reference">A volume whose chain is read in any case.</param>
+    public async Task<FileTable> RecentAsync(string? reference = null)
     {
-        var names = (await Share.ListAsync(DomainFiles.Images)
-            ?? throw Refusal.Damaged($"{Share.Path}: the directory '{DomainFiles.Images}' is missing."))
-            .Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name).ToList();
-        // The share limits the concurrency. A directory that was deleted meanwhile is skipped.
-        var read = await Task.WhenAll(names.Select(async name => await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix) is { } entries ? new ImageFolder(name, entries) : null));
+        if (Cache is null)
+        {
+            return await VolumesAsync();
+        }
+        var table = await ReadCachedAsync(Cache);
+        if (reference is null || VolumeReference.Resolve(reference, table.All) is not VolumeResolution.Found found)
+        {
+            return table;
+        }
+        var chain = ImageChain.Of(found.Volume, table.Find) is ImageChain.Whole whole ? whole.Volumes.ToList() : [found.Volume];
+        Cache.Forget(chain.Select(layer => table.File(layer.Uuid)!));
+        return await ReadCachedAsync(Cache);
+    }
+
+    public async Task<List<string>> FolderNamesAsync()
+    {
+        var entries = await Share.ListAsync(DomainFiles.Images)
+            ?? throw Refusal.Damaged($"{Share.Path}: the directory '{DomainFiles.Images}' is missing.");
+        return [.. entries.Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name)];
+    }
+
+    /// <summary>Reads as many directories at once as the share allows. One that was deleted meanwhile is skipped.</summary>
+    public async Task<IReadOnlyList<ImageFolder>> ReadFoldersAsync(IEnumerable<string> names)
+    {
+        var read = await Task.WhenAll(names.Select(async name =>
+        {
+            var entries = await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix);
+            return entries is null ? null : new ImageFolder(name, entries);
+        }));
         return [.. read.OfType<ImageFolder>()];
+    }
+
+    async Task<FileTable> ReadCachedAsync(FolderCache cache)
+    {
+        var table = new FileTable(FileCatalogue.Read(Uuid, await cache.ReadAsync(rereadAll: false)));
+        // A damaged volume is read every time, because a repair by hand announces nothing.
+        cache.Forget(table.All.Where(volume => volume.Problems.Count > 0).Select(volume => table.File(volume.Uuid)!));
+        return table;
     }
 
     /// <returns>Null if the settings file does not exist.</returns>

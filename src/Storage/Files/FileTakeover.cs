@@ -11,7 +11,7 @@ sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters co
         try
         {
             _ = await domain.ReadTimingAsync();
-            _ = await FileView.ReadAsync(domain.Storage);
+            _ = await domain.Storage.VolumesAsync();
             return null;
         }
         catch (Exception failed) when (failed is IOException or Refusal)

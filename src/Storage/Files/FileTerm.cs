@@ -23,6 +23,7 @@ sealed class FileTerm : ITerm
     readonly TimeProvider clock;
     readonly PoolCounters counters;
     readonly ReserveUpkeep upkeep;
+    readonly FolderChanges changes;
     readonly Action<PoolSpace>? onSpace;
     readonly SemaphoreSlim writing = new(1), folders = new(1);
     readonly TaskCompletionSource closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -38,6 +39,7 @@ sealed class FileTerm : ITerm
         SpaceRules = new FileSpaceRules(this);
         Reserve = new SpaceReserve(domain.Share);
         upkeep = new ReserveUpkeep(domain, journal, Reserve);
+        changes = new FolderChanges(domain, fence.Epoch);
     }
 
     public FileDomain Domain { get; }
@@ -120,6 +122,11 @@ sealed class FileTerm : ITerm
             await term.OpenStagingAsync(former);
             term.Space = await domain.Share.SpaceAsync();
             await term.upkeep.RunAsync(term.Space, term.Draft);
+            // F4: the announcements need a block, and a takeover must not.
+            if (term.Space.FreeBytes >= SpaceReserve.AmpleBytes)
+            {
+                await term.changes.BeginAsync();
+            }
             term.Volumes = await domain.Storage.VolumesAsync();
             return new TermStart.Begun(term);
         }
@@ -218,7 +225,7 @@ sealed class FileTerm : ITerm
                 throw Refusal.NotLeader(
                     $"{what}: this host is no longer the SPM. Nothing was changed; try again, and the request goes to the new SPM.");
             }
-            switch (await Share.MoveAsync(from, to))
+            switch (await changes.MoveAsync(from, to))
             {
                 case MoveOutcome.NotThere when await Share.StatAsync(Staging) is null:
                     Fence.Close("the directory of this epoch is missing: another host is SPM");

@@ -11,9 +11,9 @@ sealed class FileView(ImmutableArray<VolumeInfo> volumes)
     public ImmutableArray<VolumeInfo> Volumes => volumes;
 
     /// <param name="controlArea">Provides the journal; null for a domain that has none.</param>
-    public static async Task<FileView> ReadAsync(FileStorage storage, FileDomain? controlArea = null)
+    public static async Task<FileView> OfAsync(FileTable table, FileDomain? controlArea = null)
     {
-        var files = FileCatalogue.Read(storage.Uuid, await storage.FoldersAsync());
+        var files = table.All.Select(volume => table.File(volume.Uuid)!).ToList();
         if (controlArea is not null && files.Any(file => !file.HasText))
         {
             // Hide files without metadata that the journal shows as being created or deleted. The others have lost their metadata.

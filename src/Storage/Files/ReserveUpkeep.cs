@@ -56,6 +56,7 @@ sealed class ReserveUpkeep(FileDomain domain, OperationJournal journal, SpaceRes
         }
         // R18: a successor starts another segment with a checkpoint, and there may be many successors before any space is free.
         ranges.AddRange(Enumerable.Range(0, geometry.Segments).Select(index => SegmentStart(geometry, index, records * RecordBytes)));
+        ranges.Add(new Region(SpmLayout.RecordChangesOffsetBytes, domain.Layout.HostRecordBytes));
         // Both copies of the member records, the grants, the CA and the commit decisions.
         for (var offset = SpmLayout.MemberRecords.OffsetBytes; offset < SpmLayout.Events.OffsetBytes; offset += MiB)
         {

@@ -5,7 +5,7 @@ static class ShareDescription
 {
     public static async Task<DomainReply> DescribeAsync(FileStorage storage)
     {
-        var (space, volumes) = (await storage.Share.SpaceAsync(), (await FileView.ReadAsync(storage)).Volumes);
+        var (space, volumes) = (await storage.Share.SpaceAsync(), (await FileView.OfAsync(await storage.RecentAsync())).Volumes);
         var settings = storage.Settings ?? new(PoolTags.Default, SpaceTags.Default);
         return new DomainReply(
             storage.Uuid.ToString(), storage.Share.Path, VolumeGroupUuid: "", space.SizeBytes, space.SizeBytes, space.FreeBytes,

@@ -18,14 +18,17 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (CheckDomainRequest _) => await ShareCheck.RunAsync(storage, pool))
         .On(async (ListLeasesRequest _) => await new LeaseDirectory(await pool()).ListAsync())
         .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
-        .On(async (ListVolumesRequest _) =>
+        .On(async (ListVolumesRequest asked) =>
         {
-            var (view, users) = await ReadViewAsync(await storage(), pool);
+            var opened = await storage();
+            var table = asked.StaleSizes == true ? await opened.RecentAsync() : await opened.VolumesAsync();
+            var (view, users) = await ReadViewAsync(opened, table, pool);
             return (IReadOnlyList<VolumeReply>)[.. view.Volumes.Select(volume => view.Describe(volume, users(volume)))];
         })
         .On(async (GetVolumeRequest asked) =>
         {
-            var (view, users) = await ReadViewAsync(await storage(), pool);
+            var opened = await storage();
+            var (view, users) = await ReadViewAsync(opened, await opened.RecentAsync(asked.Volume), pool);
             return view.Find(asked.Volume) is var volume ? view.Describe(volume, users(volume)) : null!;
         })
         .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked.Volume))
@@ -46,14 +49,14 @@ sealed class ShareReader(IShare share) : IStoragePool
 
     static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
     {
-        var (volumes, users) = (await storage.VolumesAsync(), await new VolumeUses(storage.Share).AllAsync());
+        var (volumes, users) = (await storage.RecentAsync(reference), await new VolumeUses(storage.Share).AllAsync());
         return SnapshotList.Describe(
             volumes.Find(reference), volumes.All, volume => users.FirstOrDefault(user => user.Volume == volume.Uuid && user.Use is VolumeUse.Write or VolumeUse.Exclusive)?.HostId);
     }
 
     static async Task<CheckReport> CheckAsync(FileStorage storage, string reference)
     {
-        var volumes = await storage.VolumesAsync();
+        var volumes = await storage.RecentAsync(reference);
         return await DiskCheck.RunAsync(volumes.Find(reference), volumes.All, async layer =>
         {
             var file = volumes.File(layer.Uuid)!;
@@ -85,10 +88,10 @@ sealed class ShareReader(IShare share) : IStoragePool
     }
 
     static async Task<(FileView View, Func<VolumeInfo, IReadOnlyList<ActiveHost>> Users)> ReadViewAsync(
-        FileStorage storage, Func<Task<FileDomain>> pool)
+        FileStorage storage, FileTable table, Func<Task<FileDomain>> pool)
     {
         var controlArea = storage.Settings is null ? null : await pool();
-        return (await FileView.ReadAsync(storage, controlArea), await FileView.UsersAsync(storage.Share, controlArea));
+        return (await FileView.OfAsync(table, controlArea), await FileView.UsersAsync(storage.Share, controlArea));
     }
 }
 

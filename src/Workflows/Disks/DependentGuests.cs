@@ -73,7 +73,7 @@ static class DependentGuests
         await using var client = context.Connect(url);
         var volume = (await client.AskAsync(new ListSnapshotsRequest(disk))).Snapshots
             .FirstOrDefault(one => one.Name == snapshot[(snapshot.LastIndexOf('@') + 1)..] || one.Volume == snapshot)?.Volume;
-        var affected = (await client.AskAsync(new ListVolumesRequest()))
+        var affected = (await client.AskAsync(ListVolumesRequest.WithoutSizes))
             .Where(one => volume is not null && (one.Volume == volume || one.Parent == volume && !asked.Pull));
         foreach (var layer in affected)
         {

@@ -37,7 +37,7 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         {
             throw Refusal.Invalid("a disk needs a name without '@', which separates a disk from its snapshot.");
         }
-        RefuseTakenName(name, volume, await pool.AskAsync(new ListVolumesRequest()));
+        RefuseTakenName(name, volume, await pool.AskAsync(ListVolumesRequest.WithoutSizes));
         return name;
     }
 
@@ -50,7 +50,7 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         }
     }
 
-    /// <summary>Lists the volumes of the host's other domains. A domain that does not answer the caller is skipped.</summary>
+    /// <summary>Lists the volumes of the host's other domains. A domain that does not answer is skipped with a warning.</summary>
     /// <param name="url">The address of the disk's own domain; null without a node.</param>
     public static async Task<IEnumerable<(string Domain, IReadOnlyList<VolumeReply> Volumes)>> OtherDomainsAsync(
         WorkflowContext context, string? url)
@@ -60,7 +60,11 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
             return [];
         }
         var others = context.Domains.All.Where(one => one.Url != url);
-        var answers = await DomainQuery.AskAsync(context.Connect, others, node => node.AskAsync(new ListVolumesRequest()));
+        var answers = await DomainQuery.AskAsync(context.Connect, others, node => node.AskAsync(ListVolumesRequest.WithoutSizes));
+        foreach (var answer in answers.Where(answer => answer.Failure is { Code: not RefusalCode.Denied }))
+        {
+            context.WarnOnce($"the disks of domain '{answer.Domain.Name}' were not checked: {answer.Failure!.Message}");
+        }
         return answers.Select(answer => (answer.Domain.Name, answer.Value ?? []));
     }
 
@@ -77,8 +81,10 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
 
     public static async Task<DiskSummary> SummaryAsync(IStoragePool pool, string disk)
     {
+        // This also brings the sizes of the disk's own layers up to date.
         var top = await FindAsync(pool, disk);
-        return DiskSummary.Of(await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Top.Volume == top.Volume)
+        var volumes = await pool.AskAsync(ListVolumesRequest.WithoutSizes);
+        return DiskSummary.Of(volumes).FirstOrDefault(one => one.Top.Volume == top.Volume)
             ?? throw Refusal.Conflict($"disk '{disk}' has just been changed. Try again.");
     }
 

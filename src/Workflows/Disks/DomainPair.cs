@@ -33,7 +33,7 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         catch (Refusal gone) when (UpdatesLibvirt && (gone.Code == RefusalCode.NotFound || from == to))
         {
             // The move of an interrupted attempt may have completed, but that attempt has not updated libvirt.
-            var there = await DomainQuery.AskOneAsync(context.Connect, to, node => node.AskAsync(new GetVolumeRequest(volume)));
+            var there = await TryAskAsync(to, new GetVolumeRequest(volume));
             if (there.Value is { State: "ready" } arrived)
             {
                 await RelinkAsync(arrived);
@@ -51,12 +51,12 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
     public async Task RefuseNamesakeAsync(string disk, string targetName)
     {
         // The move itself reports an unknown disk or a domain that does not answer.
-        var found = await DomainQuery.AskOneAsync(context.Connect, from, node => node.AskAsync(new GetVolumeRequest(disk)));
+        var found = await TryAskAsync(from, new GetVolumeRequest(disk));
         if (found.Value is not { Alias: { } name } top)
         {
             return;
         }
-        var there = await DomainQuery.AskOneAsync(context.Connect, to, node => node.AskAsync(new ListVolumesRequest()));
+        var there = await TryAskAsync(to, ListVolumesRequest.WithoutSizes);
         if (there.Value?.Any(other => other.Alias == name && other.Image != top.Image) == true)
         {
             throw Refusal.Conflict($"disk '{name}' was not moved: a disk with that name already exists in domain '{targetName}'. "
@@ -97,8 +97,7 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
     async Task RequireProtectionAsync(string volume)
     {
         // The move itself reports an unknown volume, or completes an interrupted attempt.
-        var found = await DomainQuery.AskOneAsync(
-            context.Connect, from, node => node.AskAsync(new GetVolumeRequest(volume)), Timeout.InfiniteTimeSpan);
+        var found = await TryAskAsync(from, new GetVolumeRequest(volume));
         if (found.Value?.Protected == true)
         {
             await using var target = context.Connect(to);
@@ -140,6 +139,10 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
                 $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
         }
     }
+
+    /// <summary>A move needs both domains, so a slow one is awaited for as long as for any other request.</summary>
+    Task<Answer<DomainNode, T>> TryAskAsync<T>(string url, IPoolRequest<T> request) =>
+        DomainQuery.AskOneAsync(context.Connect, url, node => node.AskAsync(request), Timeout.InfiniteTimeSpan);
 
     async Task<string?> EarlierSpmAtAsync(string url) =>
         (await DomainQuery.AskOneAsync(context.Connect, url, node => EarlierSpm.FindAsync(context.Connect, node))).Value;

@@ -237,7 +237,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         foreach (var url in nodes)
         {
             await using var node = context.Connect(url, ReplyTimeout);
-            foreach (var volume in await node.AskAsync(new ListVolumesRequest()))
+            foreach (var volume in await node.AskAsync(ListVolumesRequest.WithoutSizes))
             {
                 if (ActiveHost.Of(volume).Any(host => host.Name == source && host.Use == ActiveHost.Write))
                 {

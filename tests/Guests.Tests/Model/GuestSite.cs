@@ -22,9 +22,13 @@ sealed class GuestSite : IDisposable
 
     SegmentTable? volume;
 
-    public GuestSite(ulong seed = 1)
+    public GuestSite(ulong seed = 1) : this(GuestWorld.Started(seed))
     {
-        World = GuestWorld.Started(seed);
+    }
+
+    public GuestSite(GuestWorld world)
+    {
+        World = world;
         foreach (var disk in Disks[1..])
         {
             World.Await(World.Spm.CallAsync(node => node.AskAsync(new CreateVolumeRequest(disk, Image: disk, 1 << 20, "cow", null))));

@@ -4,6 +4,7 @@ using OvirtSpm.Guests.Definitions;
 namespace OvirtSpm.Storage.Block.Hosting;
 
 /// <summary>H18: the guests' records that this host has read, for as long as no host has written its activation map.</summary>
+/// <remarks>This spares the reads in a pool with an earlier release, whose nodes write no <see cref="RecordChanges"/>.</remarks>
 /// <param name="tableOf">Locates a guest volume in a view, or refuses one that was deleted or moved.</param>
 sealed class GuestRecordCache(PoolDomain domain, ActivationMaps maps, Func<VolumeInfo, DomainView, SegmentTable> tableOf)
 {

@@ -22,7 +22,7 @@ sealed class FileGuestVolumes(FileDomain domain) : IGuestVolumes
         {
             throw IGuestVolumes.Busy(volume);
         }
-        IGuestVolumes.RequireSame(volume, (await domain.Storage.VolumesAsync()).Find(volume.Uuid));
+        IGuestVolumes.RequireSame(volume, (await domain.Storage.RecentAsync()).Find(volume.Uuid));
         return await change(TableOf(file));
     }
 

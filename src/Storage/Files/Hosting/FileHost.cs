@@ -17,7 +17,9 @@ sealed class FileHost(
 
     public ILiveVolumes Layers => new FileLayers(domain, activator, this);
 
-    public RequestHandlers Reading => field ??= ShareReader.HandlersOf(() => FileStorage.OpenAsync(domain.Share), () => Task.FromResult(domain), new EventView(new EventArea(domain)));
+    public RequestHandlers Reading => field ??= ShareReader.HandlersOf(
+        async () => await FileStorage.OpenAsync(domain.Share) with { Cache = domain.Storage.Cache },
+        () => Task.FromResult(domain), new EventView(new EventArea(domain)));
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(there => new ActiveVolumeReply(
         $"{there.Volume}", there.ReadOnly, activator.PathOf(there.File), there.File.Info.AllocatedBytes, MaxBytes(there), 0, 0,
@@ -89,7 +91,7 @@ sealed class FileHost(
 
     public async Task<VolumeReply> DeactivateAsync(string reference, bool force)
     {
-        var volume = (await FileView.ReadAsync(domain.Storage)).Find(reference);
+        var volume = (await FileView.OfAsync(await domain.Storage.RecentAsync())).Find(reference);
         if (activator.Find(volume.Uuid) is null)
         {
             var others = (await uses.AllAsync()).Where(user => user.Volume == volume.Uuid && user.Use != VolumeUse.Work && user.HostId != membership.Identity.HostId).ToList();

@@ -17,7 +17,13 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
 
     public Task HoldWritesAsync(Guid volume) => throw new InvalidOperationException("writes to files cannot be held");
 
-    public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await domain.Storage.VolumesAsync()).All;
+    public async Task<IReadOnlyList<VolumeInfo>> ReadAsync() => (await domain.Storage.RecentAsync()).All;
+
+    public async Task<VolumeInfo> MeasureAsync(VolumeInfo volume)
+    {
+        var file = await domain.Share.StatAsync(FileVolume.PathIn($"{volume.Tags.Image}", volume.Name));
+        return volume with { AllocatedBytes = file?.AllocatedBytes ?? volume.AllocatedBytes };
+    }
 
     public async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(
         await domain.Share.SpaceAsync(), (await FileStorage.SettingsAsync(domain.Share))?.Space ?? SpaceTags.Parse([]), promisedBytes: 0);

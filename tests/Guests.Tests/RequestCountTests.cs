@@ -1,0 +1,117 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>A job for one guest costs the same number of storage requests, on all hosts together, however many guests there are.</summary>
+public sealed class RequestCountTests(ITestOutputHelper output)
+{
+    const int FewGuests = 5, ManyGuests = 50;
+
+    /// <summary>Some guests share the key under which a change is announced. One request for each guest would exceed this.</summary>
+    const int Tolerance = 20;
+
+    /// <summary>The nodes' periodic work repeats within this time.</summary>
+    const int PeriodSeconds = 60;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void No_job_needs_more_requests_in_a_pool_that_is_ten_times_as_large(bool inDirectory)
+    {
+        var few = CountJobs(FewGuests, inDirectory);
+        var many = CountJobs(ManyGuests, inDirectory);
+
+        var report = string.Join('\n', few.Select(job => $"{job.Key}: {job.Value} and {many[job.Key]} requests"));
+        output.WriteLine(report);
+        Assert.All(few.Values, requests => Assert.True(requests > 0, report));
+        Assert.All(few, job => Assert.True(many[job.Key] <= job.Value + Tolerance, report));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void H18_a_host_lists_what_another_one_has_just_changed(bool inDirectory)
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory));
+        var (spm, other) = (site.World.Spm, site.World.Source);
+        Register(site, number: 0);
+        Assert.Equal(DefinitionReply.Stopped, Assert.Single(List(site, spm)).State);
+
+        site.Start(other);
+        Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, spm)).State);
+        site.Stop(other);
+        Assert.Equal(DefinitionReply.Stopped, Assert.Single(List(site, spm)).State);
+    }
+
+    static Dictionary<string, int> CountJobs(int guestCount, bool inDirectory)
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory));
+        var (world, spm, other) = (site.World, site.World.Spm, site.World.Source);
+        for (var number = 0; number < guestCount; number++)
+        {
+            Register(site, number);
+        }
+        Dictionary<string, int> counts = [];
+        Count("an idle minute", () => site.Wait(PeriodSeconds));
+        Count("a start", () => site.Start(other));
+        Count("a backup's questions", () =>
+        {
+            Assert.Equal(guestCount, site.Step(other, DefinitionAction.Users).Users!.Count);
+            Assert.NotNull(site.Step(other, DefinitionAction.Export).Data);
+        });
+        Count("an evacuation", () =>
+        {
+            Assert.Equal(guestCount, List(site, spm).Count);
+            site.Stop(other);
+            site.Start(spm);
+        });
+        Count("a snapshot", () =>
+        {
+            Ask(site, new VolumeChange.CreateSnapshot("monday", null) { Volume = "disk1" });
+            Assert.Single(world.Await(other.CallAsync(node => node.AskAsync(new ListSnapshotsRequest("disk1")))).Snapshots);
+        });
+        Count("a deletion", () =>
+        {
+            foreach (var host in world.Hosts)
+            {
+                var disk = world.Await(host.CallAsync(node => DiskCatalog.SummaryAsync(node, "disk1")));
+                var users = host.CallAsync(node => DependentGuests.OnHostAsync(node, disk));
+                Assert.Equal("vm1", Assert.Single(world.Await(users)).Guest);
+            }
+            Ask(site, new DeleteVolumeRequest("disk1", WithSnapshots: true));
+        });
+        return counts;
+
+        // Each job starts at the same moment in both pools, and so meets the same periodic work.
+        void Count(string job, Action run)
+        {
+            var start = TimeSpan.FromSeconds(PeriodSeconds * (counts.Count + 2));
+            world.Scheduler.Run(start, () => false);
+            var before = world.Requests;
+            run();
+            counts[job] = world.Requests - before;
+        }
+    }
+
+    /// <summary>Guest 0 is the site's <c>vm</c>.</summary>
+    static void Register(GuestSite site, int number)
+    {
+        var disk = $"{new Guid(number + 1, 0xd15, 0x4000, new byte[8])}";
+        Ask(site, new CreateVolumeRequest(disk, Image: disk, 1 << 20, "raw", $"disk{number}"));
+        var xml = GuestSite.Xml("", disk, os: "<os/>");
+        if (number > 0)
+        {
+            xml = xml.Replace(">vm<", $">vm{number}<").Replace(GuestSite.Uuid, $"{new Guid(number, 0x777, 0x4000, new byte[8])}");
+        }
+        var local = site.Render(site.World.Source, DomainXml.Parse(xml));
+        site.Step(site.World.Source, new(DefinitionAction.Register, local.Name, $"{local.Root}"));
+    }
+
+    static IReadOnlyList<DefinitionReply> List(GuestSite site, GuestHost host) =>
+        site.World.Await(host.CallAsync(node => node.Definitions!.ListAsync()));
+
+    static T Ask<T>(GuestSite site, IPoolRequest<T> request) => site.World.Await(site.World.Spm.CallAsync(node => node.AskAsync(request)));
+}
