@@ -6,9 +6,12 @@ static class Sysfs
     /// <summary>The prefix of the WWID in a multipath device's device-mapper UUID.</summary>
     public const string Multipath = "mpath-";
 
-    /// <summary>The directories of all block devices.</summary>
-    public static IEnumerable<string> BlockDevices(string sysfs) =>
-        Directory.Exists($"{sysfs}/block") ? Directory.GetFileSystemEntries($"{sysfs}/block").Order(StringComparer.Ordinal) : [];
+    /// <summary>The directories of all block devices. The paths to an NVMe namespace are left out: they have no device node.</summary>
+    public static IEnumerable<string> BlockDevices(string sysfs)
+    {
+        var devices = Directory.Exists($"{sysfs}/block") ? Directory.GetFileSystemEntries($"{sysfs}/block") : [];
+        return devices.Where(device => Text($"{device}/hidden") != "1").Order(StringComparer.Ordinal);
+    }
 
     /// <summary>The sysfs directory of a block device, following symbolic links.</summary>
     public static string DirectoryOf(string path, string sysfs = "/sys")

@@ -55,7 +55,8 @@ internal sealed class LabIscsi(LabHost storage)
     public async Task LogInAsync(LabHost host, int noPathRetry)
     {
         var manual = await File.ReadAllTextAsync(Clone.At("docs/luns.md"));
-        var settings = manual.Split("```").First(block => block.Contains("overrides {", StringComparison.Ordinal))
+        var settings = manual.Split("```").First(block => block.Contains("multipaths {", StringComparison.Ordinal))
+            .Replace("WWID", Wwid, StringComparison.Ordinal)
             .Replace("no_path_retry 16", $"no_path_retry {noPathRetry}", StringComparison.Ordinal);
         await host.DoAsync($$"""
             set -e

@@ -11,7 +11,8 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <param name="latest">Returns the most recently read metadata.</param>
 sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 {
-    public const string RescanAdvice = "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME')";
+    public const string RescanAdvice =
+        "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME'; for NVMe, 'nvme ns-rescan')";
 
     readonly ConcurrentDictionary<LvmUuid, bool> failing = [];
 

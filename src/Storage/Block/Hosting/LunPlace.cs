@@ -27,7 +27,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
 
     public override string? WhySilent() =>
         new KernelMultipath(new MultipathDaemon(ThisHost.BootClock)).Find(LunAccess.PathOf(Path)) is { } map
-        ? $"{map.Usable} of {map.Paths.Count} paths to it are usable (multipath -ll)"
+        ? $"{map.Usable} of {map.Paths.Count} paths to it are usable ({map.ListCommand})"
         : null;
 
     public override IStoragePool OpenReader() => new LunReader(Open(readOnly: true));

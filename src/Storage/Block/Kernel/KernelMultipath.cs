@@ -16,6 +16,10 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
     {
         try
         {
+            if (NumberOf(path) is { } number && NvmeMultipath.Find($"/sys/dev/block/{number}") is { } nvme)
+            {
+                return nvme;
+            }
             return WwidOf(path) is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
                 ? MultipathMap.Parse(state.Name, wwid, state.Table, state.Status, NameOf)
                 : null;
@@ -28,18 +32,21 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
 
     public string? MapOver(string path) => new DeviceStack().MultipathOver(path);
 
-    public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop) => daemon.QueueLimitAsync(map.Name, stop);
+    public Task<QueueLimit> QueueLimitAsync(MultipathMap map, CancellationToken stop) =>
+        map.NvmeLimit is { } known ? Task.FromResult(known) : daemon.QueueLimitAsync(map.Name, stop);
 
     /// <summary>A new alias removes a map's path, while the node keeps the device open.</summary>
     string? WwidOf(string path)
     {
         if (File.Exists(path))
         {
-            wwids[path] = DeviceOpening.IdentityOf(path).Split(' ') is ["device", var number]
-                ? Sysfs.MultipathWwid($"/sys/dev/block/{number}") : null;
+            wwids[path] = NumberOf(path) is { } number ? Sysfs.MultipathWwid($"/sys/dev/block/{number}") : null;
         }
         return wwids.GetValueOrDefault(path);
     }
+
+    static string? NumberOf(string path) =>
+        File.Exists(path) && DeviceOpening.IdentityOf(path).Split(' ') is ["device", var number] ? number : null;
 
     static string NameOf(string number)
     {

@@ -34,7 +34,7 @@ sealed class LunByWwid(string sysfs = "/sys")
             [var only] => only,
             [] => throw Refusal.NotFound(
                 $"no device on this host has the WWID '{given[Prefix.Length..]}'. Check that the LUN is mapped to this host and logged in "
-                    + "(multipath -ll, iscsiadm -m session)."),
+                    + "(multipath -ll, iscsiadm -m session, nvme list-subsys)."),
             _ => throw Refusal.Conflict(
                 $"{string.Join(" and ", paths)} are paths to the LUN '{given[Prefix.Length..]}', but no multipath device combines them. "
                     + "Start multipathd, or specify one path to use it alone."),

@@ -14,8 +14,8 @@ sealed class LunCandidates(string sysfs = "/sys")
     /// <summary>How much of each end of a LUN is checked for data.</summary>
     const int ProbeBytes = 1 << 20;
 
-    /// <summary>Components of the sysfs path that identify an iSCSI, Fibre Channel or SAS disk.</summary>
-    static readonly string[] shared = ["/session", "/rport-", "/end_device-"];
+    /// <summary>Components of the sysfs path that identify an iSCSI, Fibre Channel, SAS or NVMe-over-fabrics disk.</summary>
+    static readonly string[] shared = ["/session", "/rport-", "/end_device-", "/nvme-fabrics/"];
 
     /// <exception cref="Refusal">There is not exactly one empty LUN of sufficient size, so the user must choose.</exception>
     public async Task<LunCandidate> ChooseAsync()
@@ -37,7 +37,7 @@ sealed class LunCandidates(string sysfs = "/sys")
             [var only] => only,
             [] => throw Refusal.NotFound(
                 $"no empty LUN of at least {SizeText.Format(DomainLimits.SmallestLunBytes)} is connected to this host. "
-                + $"{(found.Count == 0 ? "Map one to it, and log in (iscsiadm, multipath -ll)" : $"Found: {Describe(found)}")}. Or specify "
+                + $"{(found.Count == 0 ? "Map one to it, and connect (iscsiadm, nvme connect)" : $"Found: {Describe(found)}")}. Or specify "
                 + "one with --lun."),
             var several => throw Refusal.Conflict($"several LUNs are possible: {Describe(several)}. Choose one with --lun."),
         };
@@ -78,11 +78,17 @@ sealed class LunCandidates(string sysfs = "/sys")
             {
                 yield return Sysfs.MapperPath(device);
             }
-            else if (!IsUsed(device) && (Directory.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? device) is var place && shared.Any(word => place.Contains(word, StringComparison.Ordinal)))
+            else if (!IsUsed(device) && IsShared(device))
             {
                 yield return "/dev/" + Path.GetFileName(device);
             }
         }
+    }
+
+    static bool IsShared(string device)
+    {
+        var place = Directory.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? device;
+        return shared.Any(word => place.Contains(word, StringComparison.Ordinal)) || NvmeMultipath.Find(device) is not null;
     }
 
     /// <summary>Whether a disk has partitions, or is held by another device, such as a multipath map.</summary>

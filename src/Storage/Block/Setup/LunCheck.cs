@@ -13,28 +13,38 @@ static class LunCheck
     {
         var domain = await PoolDomain.OpenAsync(lun);
         var missing = domain.Devices.Missing();
+        var paths = await Task.WhenAll(lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(path => PathsAsync(path, domain)));
         return
         [
             Fine("LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, domain {domain.Uuid}"),
             .. missing.Select(device => Wrong("LUN",
                 $"the domain's {device} is not visible on this host. Connect it, or specify it with --device")),
-            .. await Task.WhenAll(lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(path => PathsAsync(path, domain))),
+            .. paths.SelectMany(findings => findings),
             .. lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(Alignment).OfType<Finding>(),
             await LvmAsync([.. lun.DevicePaths], sectorSize),
         ];
     }
 
-    static async Task<Finding> PathsAsync(string path, PoolDomain domain)
+    static async Task<List<Finding>> PathsAsync(string path, PoolDomain domain)
     {
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
         if (multipath.Find(path) is not { } map)
         {
-            return Fine("paths", $"{path} is not a multipath device: it has one path");
+            return [Fine("paths", $"{path} is not a multipath device: it has one path")];
         }
+        List<Finding> findings = [];
+        if (map.Failed > 0)
+        {
+            var usable = $"{map.Usable} of {map.Paths.Count} paths to {path} are usable";
+            findings.Add(Wrong("paths", $"{usable}. Repair the others ({map.ListCommand})"));
+        }
+        // Without any path, multipathd reports the remaining time instead of the configured limit.
         var limit = await multipath.QueueLimitAsync(map, CancellationToken.None);
-        return map.Usable < map.Paths.Count ? Wrong("paths", $"{map.Usable} of {map.Paths.Count} paths to {path} are usable. Repair the others (multipath -ll)")
-            : QueueAdvice.For(map.Name, limit, domain.Timing) is { } advice ? Wrong("paths", advice)
-            : Fine("paths", $"{path} has {map.Paths.Count} paths");
+        if (map.Usable > 0 && QueueAdvice.For(map, limit, domain.Timing) is { } advice)
+        {
+            findings.Add(Wrong("paths", advice));
+        }
+        return findings is [] ? [Fine("paths", $"{path} has {map.Paths.Count} paths")] : findings;
     }
 
     /// <returns>Null if the device is aligned, or the kernel does not report its alignment.</returns>

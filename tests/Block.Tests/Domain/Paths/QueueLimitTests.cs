@@ -7,6 +7,8 @@ public class QueueLimitTests
 {
     const string Configuration = "defaults {\n\tverbosity 2\n\tpolling_interval 5\n\tmax_polling_interval 20\n\tno_path_retry 16\n}\n";
 
+    static readonly MultipathMap Map = new("lun", "3600a", [], Queues: true);
+
     static readonly LeaseTiming Timing = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
 
     [Theory]
@@ -34,7 +36,7 @@ public class QueueLimitTests
     [InlineData(39, "for only 39 s")]
     public void The_time_must_fit_the_lease(int seconds, string? said)
     {
-        var advice = QueueAdvice.For("lun", new QueueLimit.For(TimeSpan.FromSeconds(seconds)), Timing);
+        var advice = QueueAdvice.For(Map, new QueueLimit.For(TimeSpan.FromSeconds(seconds)), Timing);
         Assert.Equal(said is null, advice is null);
         Assert.Contains(said ?? "", advice ?? "");
     }
@@ -42,9 +44,10 @@ public class QueueLimitTests
     [Fact]
     public void For_ever_and_not_at_all_are_told_with_the_cure()
     {
-        Assert.Contains("indefinitely", QueueAdvice.For("lun", new QueueLimit.Forever(), Timing));
-        Assert.Contains("'no_path_retry 16' on a line of its own", QueueAdvice.For("lun", new QueueLimit.None(), Timing));
-        Assert.Null(QueueAdvice.For("lun", new QueueLimit.Unknown("multipathd does not answer"), Timing));
+        Assert.Contains("indefinitely", QueueAdvice.For(Map, new QueueLimit.Forever(), Timing));
+        Assert.Contains(
+            "'no_path_retry 16' on a line of its own in an entry for 'wwid 3600a'", QueueAdvice.For(Map, new QueueLimit.None(), Timing));
+        Assert.Null(QueueAdvice.For(Map, new QueueLimit.Unknown("multipathd does not answer"), Timing));
     }
 
     static string Maps(string queueing) => $$"""{"major_version":0,"maps":[{"name":"x","queueing":"on"},{"name":"lun","queueing":"{{queueing}}","paths":2}]}""";

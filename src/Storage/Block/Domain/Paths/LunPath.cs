@@ -1,8 +1,8 @@
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
 /// <summary>One path from this host to a LUN.</summary>
-/// <param name="Number">The device number, such as 8:16.</param>
+/// <param name="Number">The device number, such as 8:16, or the name of an NVMe controller.</param>
 /// <param name="Name">The kernel's device name, such as sdb; the number if there is none.</param>
-/// <param name="IsUsable">device-mapper reports the path as active rather than failed.</param>
-/// <param name="Failures">The number of failures since the map was created.</param>
+/// <param name="IsUsable">The kernel reports the path as active rather than failed.</param>
+/// <param name="Failures">The number of failures since the map was created; 0 for NVMe, which does not count them.</param>
 sealed record LunPath(string Number, string Name, bool IsUsable, int Failures);

@@ -2,10 +2,16 @@ using System.Globalization;
 
 namespace OvirtSpm.Storage.Block.Domain.Paths;
 
-/// <summary>The kernel's state of a multipath device.</summary>
+/// <summary>The kernel's state of a multipath device: a map of dm-multipath, or an NVMe namespace.</summary>
 /// <param name="Queues">queue_if_no_path is in effect: without a usable path, I/O is queued instead of failing.</param>
 sealed record MultipathMap(string Name, string Wwid, IReadOnlyList<LunPath> Paths, bool Queues)
 {
+    /// <summary>The queueing limit of an NVMe namespace. Null for a map of device-mapper, whose limit only multipathd knows.</summary>
+    public QueueLimit? NvmeLimit { get; init; }
+
+    /// <summary>The command that shows the paths.</summary>
+    public string ListCommand => NvmeLimit is null ? "multipath -ll" : "nvme list-subsys";
+
     public int Usable => Paths.Count(path => path.IsUsable);
 
     public int Failed => Paths.Count - Usable;

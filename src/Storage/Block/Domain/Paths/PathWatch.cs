@@ -72,6 +72,10 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
 
     async Task<QueueLimit> LimitAsync(MultipathMap map, CancellationToken stop)
     {
+        if (map.NvmeLimit is { } current)
+        {
+            return current;
+        }
         var now = clock.GetElapsedTime(0);
         if (limits.TryGetValue(map.Name, out var known) && now - known.At < LimitInterval)
         {
@@ -103,7 +107,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
                     + $"{now.Map.Paths.Count} usable");
             }
         }
-        if (QueueAdvice.For(now.Map.Name, now.Limit, timing) is { } advice && (before is null || before.Limit != now.Limit))
+        if (QueueAdvice.For(now.Map, now.Limit, timing) is { } advice && (before is null || before.Limit != now.Limit))
         {
             log.Warn(advice);
         }

@@ -8,26 +8,35 @@ namespace OvirtSpm.Storage.Block.Domain.Paths;
 static class QueueAdvice
 {
     /// <returns>Null when all is well, or nothing is known.</returns>
-    public static string? For(string map, QueueLimit limit, LeaseTiming timing) => limit switch
+    public static string? For(MultipathMap map, QueueLimit limit, LeaseTiming timing) => limit switch
     {
         QueueLimit.Forever =>
-            $"{map} queues I/O indefinitely when it has no path: requests outlast the lease ({timing.Expiry.TotalSeconds:0} s) and reach " +
-            $"the storage when a path returns, and the processes that issued them cannot be killed. {Remedy(timing)}",
+            $"{map.Name} queues I/O indefinitely when it has no path: requests outlast the lease ({timing.Expiry.TotalSeconds:0} s) and " +
+            $"reach the storage when a path returns, and the processes that issued them cannot be killed. {Remedy(map, timing)}",
         QueueLimit.For { Time: var time } when time > timing.Expiry =>
-            $"{map} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts " +
+            $"{map.Name} queues I/O for {time.TotalSeconds:0} s when it has no path, longer than the lease lasts " +
             $"({timing.Expiry.TotalSeconds:0} s): a queued write may then reach the storage after another host has become SPM. " +
-            $"{Remedy(timing)}",
+            $"{Remedy(map, timing)}",
         QueueLimit.For { Time: var time } when time < timing.Expiry / 2 =>
-            $"{map} queues I/O for only {time.TotalSeconds:0} s when it has no path: even an outage shorter than the lease " +
-            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Remedy(timing)}",
+            $"{map.Name} queues I/O for only {time.TotalSeconds:0} s when it has no path: even an outage shorter than the lease " +
+            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Remedy(map, timing)}",
         QueueLimit.None =>
-            $"{map} fails I/O immediately when it has no path: even an outage shorter than the lease ({timing.Expiry.TotalSeconds:0} s) " +
-            $"pauses guests and costs this host the SPM role. {Remedy(timing)}",
+            $"{map.Name} fails I/O immediately when it has no path: even an outage shorter than the lease " +
+            $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Remedy(map, timing)}",
         _ => null,
     };
 
-    static string Remedy(LeaseTiming timing) =>
-        $"Set no_path_retry × polling_interval to {timing.Expiry.TotalSeconds:0} s in /etc/multipath.conf, then run "
-        + "'multipathd reconfigure'. With polling_interval 5, put "
-        + $"'no_path_retry {Math.Max(1, (int)(timing.Expiry.TotalSeconds / 5))}' on a line of its own in the section 'overrides'.";
+    static string Remedy(MultipathMap map, LeaseTiming timing)
+    {
+        var seconds = (int)timing.Expiry.TotalSeconds;
+        if (map.NvmeLimit is not null)
+        {
+            var controllers = string.Join(", ", map.Paths.Select(path => path.Name));
+            return $"For each of its controllers ({controllers}), write {seconds} to fast_io_fail_tmo and -1 to ctrl_loss_tmo in "
+                + "/sys/class/nvme/CONTROLLER. The manual's page on LUNs has a udev rule for that.";
+        }
+        return $"Set no_path_retry × polling_interval to {seconds} s in /etc/multipath.conf, then run 'multipathd reconfigure'. "
+            + $"With polling_interval 5, put 'no_path_retry {Math.Max(1, seconds / 5)}' on a line of its own in an entry for "
+            + $"'wwid {map.Wwid}' in the section 'multipaths'.";
+    }
 }

@@ -22,7 +22,7 @@ sealed record WatchedDevice(string Device, MultipathMap Map, QueueLimit Limit)
         {
             yield return new WarningReply(WarningReply.Care, $"{Device}: {Map.Failed} of {Map.Paths.Count} paths failed ({string.Join(", ", Map.Paths.Where(path => !path.IsUsable).Select(path => path.Name))})");
         }
-        if (QueueAdvice.For(Map.Name, Limit, timing) is { } advice)
+        if (QueueAdvice.For(Map, Limit, timing) is { } advice)
         {
             yield return new WarningReply(WarningReply.Note, advice);
         }
