@@ -26,6 +26,32 @@ public sealed class DeviceWatchdogTests : IDisposable
         Assert.False(watchdog.IsArmed);
     }
 
+    [Theory]
+    [InlineData("i6300ESB timer", 0x8180, "set 61")]
+    [InlineData("SP5100 TCO timer", 0x8180, "set 61")]
+    [InlineData("IPMI", 0, "set 61")]
+    [InlineData("iTCO_wdt", 0x8180, "set 30")]
+    [InlineData("wdat_wdt", 0x8180, "set 30")]
+    [InlineData("Software Watchdog", 0x8380, "set 61, pre 15")]
+    [InlineData("HPE iLO2+ HW Watchdog Timer", 0x8380, "set 61, pre 0")]
+    public void R21_each_driver_is_set_so_that_it_resets_within_W(string identity, uint options, string calls)
+    {
+        (file.Identity, file.Options) = (identity, options);
+        Assert.Null(watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(61))));
+        file.Clear();
+
+        Assert.Null(watchdog.Feed(TimeSpan.FromHours(1)));
+
+        Assert.Equal($"open, {calls}", string.Join(", ", file.Calls.Where(call => call != "fed")));
+    }
+
+    [Fact]
+    public void A_timer_that_counts_twice_is_refused_if_it_keeps_a_timeout_above_half_of_W()
+    {
+        (file.Identity, file.Takes) = ("iTCO_wdt", TimeSpan.FromSeconds(31));
+        Assert.Contains("reset up to 142 s", watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60))));
+    }
+
     /// Open, it counts down: closed without the magic it would reset a machine whose node only refused to start.
     [Fact]
     public void A_device_that_refuses_its_timeout_is_refused_and_closed_in_order()
@@ -197,6 +223,8 @@ public sealed class DeviceWatchdogTests : IDisposable
 
         public uint Options { get; set; } = 0x8180;
 
+        public string Identity { get; set; } = "Fake";
+
         public TimeSpan? Takes { get; set; }
 
         public bool Fails { get; set; }
@@ -231,7 +259,7 @@ public sealed class DeviceWatchdogTests : IDisposable
             Note("open");
         }
 
-        public (uint Options, string Identity) Support() => (Options, "Fake");
+        public (uint Options, string Identity) Support() => (Options, Identity);
 
         public bool RefusesTimeout { get; set; }
 

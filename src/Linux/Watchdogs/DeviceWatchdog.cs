@@ -5,20 +5,19 @@ namespace OvirtSpm.Linux.Watchdogs;
 
 /// <summary>A watchdog device that this node feeds from a dedicated thread.</summary>
 /// <remarks>
-/// R21: the device is fed only until the deadline, so it fires at most its timeout after that. A node that is killed while it is armed
+/// R21: the device is fed only until the deadline, so it fires at most W after that. A node that is killed while it is armed
 /// leaves it running. The restarted node disarms it once the lock of R7 shows that all earlier writes have completed. If the node does not
 /// restart in time, or a write hangs, the machine is reset.
 /// </remarks>
 public sealed class DeviceWatchdog : IWatchdog, IDisposable
 {
-    const uint Needed = Libc.WDIOF_SETTIMEOUT | Libc.WDIOF_MAGICCLOSE | Libc.WDIOF_KEEPALIVEPING;
-
     readonly IWatchdogFile file;
     readonly TimeProvider bootClock;
     readonly ILogger log;
     readonly Lock gate = new();
     readonly AutoResetEvent changed = new(initialState: false);
     TimeSpan timeout;
+    WatchdogDriver driver = new(0, "");
     bool hasPretimeout;
     TimeSpan? fedUntil;
     bool disposed;
@@ -48,7 +47,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
     {
         lock (gate)
         {
-            if (WhyNeverOpened() is { } unstoppable)
+            if (WhyNeverOpened(file) is { } unstoppable)
             {
                 return unstoppable;
             }
@@ -59,11 +58,9 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 try
                 {
                     var (options, identity) = file.Support();
-                    hasPretimeout = (options & Libc.WDIOF_PRETIMEOUT) != 0;
-                    problem = (options & Needed) != Needed
-                        ? $"{file.Path} ({identity}) lacks a required feature: setting the timeout, keepalive, "
-                            + $"or closing without a reset (its options are 0x{options:x})"
-                        : Fit(timing, identity);
+                    driver = new WatchdogDriver(options, identity);
+                    hasPretimeout = driver.HasPretimeout;
+                    problem = WhyUnsuitable(file.Path, driver) ?? Fit(timing, identity);
                 }
                 catch (IOException failed)
                 {
@@ -89,7 +86,7 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 if (fedUntil is null)
                 {
                     // Check again, because nowayout can be enabled at run time.
-                    if (WhyNeverOpened() is { } unstoppable)
+                    if (WhyNeverOpened(file) is { } unstoppable)
                     {
                         return unstoppable;
                     }
@@ -145,14 +142,28 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         }
     }
 
-    /// <summary>
-    /// Rejects a nowayout device. The node closes the device at startup and after each term, which would reset the machine.
-    /// </summary>
-    string? WhyNeverOpened() => file.IsUnstoppable
-        ? $"{file.Path} cannot be stopped once opened (nowayout): this host would be reset after each start of the node and whenever "
-            + "it leaves the SPM role. Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in /etc/modprobe.d), "
-            + "or choose another --watchdog"
-        : null;
+    /// <summary>Judges a device as far as that is possible without opening it, which would disarm what a crashed node has left.</summary>
+    /// <returns>Null if no problem is known.</returns>
+    public static string? Inspect(WatchdogFile file) =>
+        WhyNeverOpened(file) ?? (file.Driver is { } driver ? WhyUnsuitable(file.Path, driver) : null);
+
+    static string? WhyNeverOpened(IWatchdogFile file)
+    {
+        // The node closes the device at startup and after each term, which would reset the machine.
+        if (file.IsUnstoppable)
+        {
+            return $"{file.Path} cannot be stopped once opened (nowayout): this host would be reset after each start of the node and "
+                + "whenever it leaves the SPM role. Load the device's driver with nowayout=0 (options DRIVER nowayout=0 in "
+                + "/etc/modprobe.d), or choose another --watchdog";
+        }
+        return file.NeverResets
+            ? $"{file.Path} does nothing when it expires. Load ipmi_watchdog with action=reset, or choose another --watchdog"
+            : null;
+    }
+
+    static string? WhyUnsuitable(string path, WatchdogDriver driver) => driver.HasNeededFeatures ? null
+        : $"{path} ({driver.Identity}) lacks a required feature: setting the timeout, keepalive, or closing without a reset "
+            + $"(its options are 0x{driver.Options:x}). Choose another --watchdog, or load softdog";
 
     string? Fit(LeaseTiming timing, string identity)
     {
@@ -162,18 +173,20 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 + $"other hosts take over {timing.HostDead.TotalSeconds:0} s after this host's last renewal, before it would be reset. "
                 + $"Create the pool with a --watchdog-timeout, or start with --watchdog none.\n{timing.Explain()}";
         }
-        timeout = file.SetTimeout(timing.WatchdogTimeout);
-        if (timeout > timing.WatchdogTimeout || timeout < TimeSpan.FromSeconds(2))
+        var requested = TimeSpan.FromSeconds(Math.Floor(timing.WatchdogTimeout.TotalSeconds / driver.Expiries));
+        timeout = file.SetTimeout(requested);
+        var latestReset = timeout * driver.Expiries;
+        if (latestReset > timing.WatchdogTimeout || timeout < TimeSpan.FromSeconds(2))
         {
-            return $"{file.Path} ({identity}) sets a timeout of {timeout.TotalSeconds:0} s when {timing.WatchdogTimeout.TotalSeconds:0} s "
-                + $"is requested: this host would be reset up to {(timing.Expiry + timeout).TotalSeconds:0} s after its last renewal, "
+            return $"{file.Path} ({identity}) sets a timeout of {timeout.TotalSeconds:0} s when {requested.TotalSeconds:0} s is requested: "
+                + $"this host would be reset up to {(timing.Expiry + latestReset).TotalSeconds:0} s after its last renewal, "
                 + $"but other hosts take over after {timing.HostDead.TotalSeconds:0} s. Use another device, "
                 + $"or a pool with a larger --watchdog-timeout.\n{timing.Explain()}";
         }
         return null;
     }
 
-    /// <summary>Has the kernel warn before a reset, so that the operator can see its cause. This does not delay the reset.</summary>
+    /// <summary>Has the kernel warn of a reset, so that the operator can see its cause, unless the warning would prevent it.</summary>
     void SetPretimeout()
     {
         if (!hasPretimeout)
@@ -182,7 +195,8 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
         }
         try
         {
-            file.SetPretimeout(TimeSpan.FromSeconds(Math.Max(1, Math.Floor(timeout.TotalSeconds / 4))));
+            var seconds = driver.PretimeoutStopsTimer ? 0 : Math.Max(1, Math.Floor(timeout.TotalSeconds / 4));
+            file.SetPretimeout(TimeSpan.FromSeconds(seconds));
         }
         catch (IOException failed)
         {

@@ -13,6 +13,9 @@ public interface IWatchdogFile
     /// </remarks>
     bool IsUnstoppable { get; }
 
+    /// <summary>Whether the driver is configured to do nothing at the timeout. Determined without opening the device.</summary>
+    bool NeverResets => false;
+
     void Open();
 
     /// <summary>Returns the device's capabilities (WDIOF_*) and name.</summary>

@@ -45,15 +45,22 @@ public sealed class MuxWatchdog(string socketPath, TimeProvider bootClock, ILogg
 
     bool MayRenew => bootClock.GetElapsedTime(0) < renewUntil;
 
+    /// <returns>Null if watchdog-mux resets this host soon enough for these timeouts.</returns>
+    public static string? WhyTooSlow(LeaseTiming timing)
+    {
+        // Renewals must not stop on a healthy node, which is assumed to have at least half of its lease time left.
+        var needed = Math.Max(ShortestTimeout.TotalSeconds, (ResetAfter - timing.Expiry / 2).TotalSeconds);
+        return timing.WatchdogTimeout.TotalSeconds >= needed ? null
+            : $"watchdog-mux needs up to {ResetAfter.TotalSeconds:0} s to reset this host, which is too long for this pool. "
+                + $"Use a pool with a --watchdog-timeout of at least {needed:0}.\n{timing.Explain()}";
+    }
+
     public string? Prepare(LeaseTiming timing)
     {
         Kept?.Recover(left => left.Send("V"u8));
-        // Renewals must not stop on a healthy node, which is assumed to have at least half of its lease time left.
-        var needed = Math.Max(ShortestTimeout.TotalSeconds, (ResetAfter - timing.Expiry / 2).TotalSeconds);
-        if (timing.WatchdogTimeout.TotalSeconds < needed)
+        if (WhyTooSlow(timing) is { } tooSlow)
         {
-            return $"watchdog-mux needs up to {ResetAfter.TotalSeconds:0} s to reset this host, which is too long for this pool. "
-                + $"Use a pool with a --watchdog-timeout of at least {needed:0}.\n{timing.Explain()}";
+            return tooSlow;
         }
         lock (gate)
         {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -20,12 +21,34 @@ public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/
 
     public string Path => path;
 
-    public bool IsUnstoppable
+    public bool IsUnstoppable => IpmiParameter("nowayout") is "Y" or "1" || Number is { } number && HasNoWayOut(sysfs, number);
+
+    public bool NeverResets => IpmiParameter("action") == "none";
+
+    /// <summary>Whether a program has started the watchdog, as far as sysfs shows it.</summary>
+    public bool IsRunning => Number is { } number && IsActive(number, sysfs);
+
+    /// <summary>The driver as sysfs describes it; null if it does not.</summary>
+    internal WatchdogDriver? Driver
+    {
+        get
+        {
+            if (Number is not { } number || Attribute(sysfs, number, "options") is not ['0', 'x', .. var digits])
+            {
+                return null;
+            }
+            var options = uint.Parse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+            return new WatchdogDriver(options, Attribute(sysfs, number, "identity") ?? "");
+        }
+    }
+
+    string? Number
     {
         get
         {
             FileStatus status;
-            return Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) == 0 && HasNoWayOut(sysfs, $"{status.DeviceMajor}:{status.DeviceMinor}");
+            var isFound = Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE, &status) == 0;
+            return isFound ? $"{status.DeviceMajor}:{status.DeviceMinor}" : null;
         }
     }
 
@@ -88,8 +111,24 @@ public sealed unsafe class WatchdogFile(string path, string sysfs = "/sys/class/
     /// <summary>Whether a program has started the watchdog. Only one program can have it open.</summary>
     public static bool IsActive(string number, string sysfs = "/sys/class/watchdog") => Attribute(sysfs, number, "state") == "active";
 
+    /// <summary>
+    /// <c>ipmi_watchdog</c> takes <c>/dev/watchdog</c> if it is loaded first, and has no entry in the watchdog class. Any other hardware
+    /// driver that has that name links it to its device.
+    /// </summary>
+    static bool IsIpmi(string sysfs, string? number) => number == FirstWatchdog
+        && Directory.Exists(IpmiParameters(sysfs)) && !Directory.Exists(System.IO.Path.GetFullPath($"{sysfs}/../misc/watchdog/device"));
+
+    static string IpmiParameters(string sysfs) => System.IO.Path.GetFullPath($"{sysfs}/../../module/ipmi_watchdog/parameters");
+
+    string? IpmiParameter(string name) => IsIpmi(sysfs, Number) ? Sysfs.Text($"{IpmiParameters(sysfs)}/{name}") : null;
+
     static string? Attribute(string sysfs, string number, string name)
     {
+        // softdog has no device either, so it may be the owner.
+        if (IsIpmi(sysfs, number) && Sysfs.Text($"{sysfs}/watchdog0/identity") != "Software Watchdog")
+        {
+            return null;
+        }
         var described = number == FirstWatchdog ? System.IO.Path.Combine(sysfs, "watchdog0")
             : Directory.Exists(sysfs) ? Directory.EnumerateDirectories(sysfs).FirstOrDefault(device => Sysfs.Text($"{device}/dev") == number) : null;
         return described is null ? null : Sysfs.Text($"{described}/{name}");

@@ -1,6 +1,7 @@
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Setup;
 using OvirtSpm.SpmNode.Composition;
@@ -53,7 +54,11 @@ sealed record SetupPlan(
         }
         RefuseExisting(choice.Lun, $"'spm join --domain {Shell.Word(choice.Lun)}' adds this host to it");
         var host = await kind.PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: true);
-        return await OfAsync(choice, host, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
+        var wanted = NewDomain.Default(choice.IoTimeoutSeconds, choice.WatchdogTimeoutSeconds);
+        // The creation reports timeouts that are out of range.
+        var timing = new LeaseTiming(
+            TimeSpan.FromSeconds(Math.Max(1, wanted.IoTimeoutSeconds)), TimeSpan.FromSeconds(Math.Max(0, wanted.WatchdogTimeoutSeconds)));
+        return await OfAsync(choice, host, timing, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
     }
 
     /// <summary>Refuses a directory that already holds a domain, because with two its path would not identify either.</summary>
@@ -76,7 +81,8 @@ sealed record SetupPlan(
             : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}"
                 + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
         var prepared = await StorageKinds.Named(null, choice.Lun).PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: false);
-        return await OfAsync(choice, prepared, $"domain {domain.Uuid} on {choice.Lun}, {known}", isNew: false, () => AddressAsync(hosts));
+        var pool = $"domain {domain.Uuid} on {choice.Lun}, {known}";
+        return await OfAsync(choice, prepared, domain.Timing, pool, isNew: false, () => AddressAsync(hosts));
     }
 
     /// <summary>Creates the domain if it is new, prepares the host, writes the settings and starts the node's service, if any.</summary>
@@ -109,16 +115,26 @@ sealed record SetupPlan(
     }
 
     static async Task<SetupPlan> OfAsync(
-        SetupChoice choice, HostPreparation host, string pool, bool isNew, Func<Task<System.Net.IPAddress>> address)
+        SetupChoice choice, HostPreparation host, LeaseTiming timing, string pool, bool isNew, Func<Task<System.Net.IPAddress>> address)
     {
         if (HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
         {
             throw Refusal.Invalid($"{problem}. Choose another --name.");
         }
-        var (watchdog, words) = choice.Watchdog is { } chosen ? (chosen, chosen)
-            : host.NeedsWatchdog ? HostWatchdog.Find() : ("none", "not needed for a directory");
+        var (watchdog, words) = ChooseWatchdog(choice.Watchdog, host, timing);
         var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
         return new SetupPlan(choice, host, pool, isNew, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
+    }
+
+    static (string Setting, string Words) ChooseWatchdog(string? chosen, HostPreparation host, LeaseTiming timing)
+    {
+        if (chosen is null)
+        {
+            return host.NeedsWatchdog ? HostWatchdog.Find(timing) : ("none", "not needed for a directory");
+        }
+        // A script may load the driver afterwards, so this is no refusal.
+        var problem = chosen == "none" ? null : HostWatchdog.Problem(chosen, timing);
+        return (chosen, problem is null ? chosen : $"{chosen}, with which the node will not start: {problem}");
     }
 
     /// <summary>R30: refuses what the node would refuse, before anything is set up.</summary>
