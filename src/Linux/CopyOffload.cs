@@ -5,17 +5,26 @@ namespace OvirtSpm.Linux;
 
 /// <summary>Copies ranges into one file with copy_file_range, if the file system or its server does the work. The calls block.</summary>
 /// <remarks>Elsewhere the call succeeds too, but the kernel copies through the page cache, and zeros do not become holes.</remarks>
-sealed unsafe class CopyOffload(DeviceHandle target, string path)
+sealed unsafe class CopyOffload(DeviceHandle target)
 {
+    /// <summary>The first range that an NFS server is asked to copy.</summary>
+    const long ProbeBytes = 64 << 10;
+
     readonly ConcurrentDictionary<DeviceHandle, bool> offloadedSources = [];
 
     /// <returns>0, or an errno. After an error, a part of the range may have been copied.</returns>
     public int Copy(DeviceHandle source, long sourceOffsetBytes, long offsetBytes, long lengthBytes)
     {
-        if (!offloadedSources.GetOrAdd(source, IsOffloaded))
+        if (!offloadedSources.TryGetValue(source, out var isOffloaded))
         {
-            return Errno.EOPNOTSUPP;
+            isOffloaded = IsOffloaded(source, sourceOffsetBytes, offsetBytes, Math.Min(lengthBytes, ProbeBytes));
+            offloadedSources[source] = isOffloaded;
         }
+        return isOffloaded ? CopyRange(source, sourceOffsetBytes, offsetBytes, lengthBytes) : Errno.EOPNOTSUPP;
+    }
+
+    int CopyRange(DeviceHandle source, long sourceOffsetBytes, long offsetBytes, long lengthBytes)
+    {
         // The kernel advances both offsets.
         for (var end = offsetBytes + lengthBytes; offsetBytes < end;)
         {
@@ -33,12 +42,13 @@ sealed unsafe class CopyOffload(DeviceHandle target, string path)
         return 0;
     }
 
-    bool IsOffloaded(DeviceHandle source) => FileSystemType.Of(target.Descriptor) switch
-    {
-        Libc.BTRFS_SUPER_MAGIC or Libc.XFS_SUPER_MAGIC => CanShareBlocks(source),
-        Libc.NFS_SUPER_MAGIC => ServerCopies(),
-        _ => false,
-    };
+    bool IsOffloaded(DeviceHandle source, long sourceOffsetBytes, long offsetBytes, long lengthBytes) =>
+        FileSystemType.Of(target.Descriptor) switch
+        {
+            Libc.BTRFS_SUPER_MAGIC or Libc.XFS_SUPER_MAGIC => CanShareBlocks(source),
+            Libc.NFS_SUPER_MAGIC => CanShareBlocks(source) || ServerCopies(source, sourceOffsetBytes, offsetBytes, lengthBytes),
+            _ => false,
+        };
 
     /// <summary>Clones the empty range at the source's end. XFS without reflinks refuses that, as does btrfs for unlike files.</summary>
     bool CanShareBlocks(DeviceHandle source)
@@ -49,15 +59,13 @@ sealed unsafe class CopyOffload(DeviceHandle target, string path)
         return end >= 0 && Libc.ioctl(target.Descriptor, Libc.FICLONERANGE, range) == 0;
     }
 
-    bool ServerCopies()
-    {
-        try
-        {
-            return ShareMount.Of(Path.GetDirectoryName(path)!).ServerCopies;
-        }
-        catch (Refusal)
-        {
-            return false;
-        }
-    }
+    /// <summary>Copies a small range, and checks that this thread has written none of it.</summary>
+    /// <remarks>COPY is optional in NFS 4.2. Without it, the kernel silently copies by itself, in serial requests of 64 KiB.</remarks>
+    bool ServerCopies(DeviceHandle source, long sourceOffsetBytes, long offsetBytes, long lengthBytes) =>
+        WrittenByThread() is { } before
+        && CopyRange(source, sourceOffsetBytes, offsetBytes, lengthBytes) == 0 && WrittenByThread() == before;
+
+    /// <returns>The kernel's count of the bytes that this thread has sent to any storage; null if it keeps none.</returns>
+    static string? WrittenByThread() =>
+        Sysfs.Text("/proc/thread-self/io")?.Split('\n').FirstOrDefault(line => line.StartsWith("write_bytes:", StringComparison.Ordinal));
 }

@@ -40,7 +40,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         this.threads = threads;
         this.inline = inline;
         running = threads;
-        offload = new CopyOffload(handle, device.Path);
+        offload = new CopyOffload(handle);
         finishAndLeave = FinishAndLeave;
         // R7: keep the open file description, and its lock, until this lane's last I/O completes, even if the device is disposed of.
         var held = false;

@@ -14,13 +14,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     /// <summary>A parameter of the nfs kernel module; off by default.</summary>
     const string LostLocks = "/sys/module/nfs/parameters/recover_lost_locks";
 
-    bool IsNfs => FileSystem is "nfs" or "nfs4";
-
-    /// <summary>NFS has a request that copies a range on the server since version 4.2.</summary>
-    public bool ServerCopies => IsNfs && Options.Contains("vers=4.2");
-
-    /// <summary>NFS has a request for that since version 4.2, too.</summary>
-    public bool CanPunchHoles => !IsNfs || ServerCopies;
+    public bool IsNfs => FileSystem is "nfs" or "nfs4";
 
     /// <summary>oVirt's storage type for a domain on this mount.</summary>
     /// <param name="oneHost">No other host will use the domain, regardless of the file system.</param>

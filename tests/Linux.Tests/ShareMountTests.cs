@@ -15,10 +15,6 @@ public sealed class ShareMountTests
         "43 22 0:53 / /srv/with\\040blank rw - ceph mon:/ rw",
     ];
 
-    [Theory, InlineData("/srv/nas", true), InlineData("/srv/own", false), InlineData("/srv/old", false), InlineData("/srv", false)]
-    public void Only_an_NFS_4_2_server_copies_ranges_itself(string directory, bool copies) =>
-        Assert.Equal(copies, ShareMount.Of(directory, Mounts, []).ServerCopies);
-
     [Theory]
     [InlineData("/srv/nas/pool", "nfs4", "NFS", null)]
     [InlineData("/srv/nasty", "ext4", "LOCALFS", null)]

@@ -30,11 +30,13 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     /// <summary>The shared <see cref="OvirtLocalLock"/>, held from opening <c>ids</c> for writing until disposal.</summary>
     IDisposable? ovirtLock;
 
+    bool? canPunchHoles;
+
     public string Path { get; } = System.IO.Path.GetFullPath(path);
 
     public string? WhyNotShared => ShareMount.Of(Path).WhyNotShared();
 
-    public bool CanPunchHoles => ShareMount.Of(Path).CanPunchHoles;
+    public bool CanPunchHoles => canPunchHoles ??= !ShareMount.Of(Path).IsNfs || HoleProbe.Succeeds(At(DomainFiles.Spm));
 
     public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => threads.RunAsync<IReadOnlyList<ImageEntry>?>(() =>
     {
