@@ -137,8 +137,8 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     public async Task SetJobsPausedAsync(bool isPaused, string prefix = "")
     {
         var jobs = (await orders.JobsAsync()).Where(job => job.Id.StartsWith(prefix, StringComparison.Ordinal));
-        var command = isPaused || host.IsStopping ? "block-job-pause" : "block-job-resume";
-        await Task.WhenAll(jobs.Select(job => orders.TryAsync(command, new { Device = job.Id })));
+        var command = isPaused || host.IsStopping ? "job-pause" : "job-resume";
+        await Task.WhenAll(jobs.Select(job => orders.TryAsync(command, new { job.Id })));
     }
 
     /// <summary>Deletes the selected block nodes that no device uses.</summary>

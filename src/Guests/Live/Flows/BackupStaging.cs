@@ -30,7 +30,7 @@ static class BackupStaging
         foreach (var job in jobs.Where(job => job is { Status: "paused", IoStatus: "nospace" }))
         {
             guest.Watch.PollNow();
-            await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+            await guest.Orders.TryAsync("job-resume", new { job.Id });
         }
         foreach (var job in jobs.Where(job => job.Status == "pending"))
         {

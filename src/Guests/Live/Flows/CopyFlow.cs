@@ -100,7 +100,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 await control.CancelAsync(job);
                 return Slow;
             case "running" or "paused" when reserve is not null && await reserve.ShortageAsync() is { } shortage:
-                await (job.Status == "running" ? guest.Orders.TryAsync("block-job-pause", new { Device = job.Id }) : Task.CompletedTask);
+                await (job.Status == "running" ? guest.Orders.TryAsync("job-pause", new { job.Id }) : Task.CompletedTask);
                 Work.Waits($"the copy is out of space, and the guest keeps running: {shortage} You can also cancel the task.");
                 return job.Status == "running" ? Slow : ResumeAfter;
             case "paused" or "standby" when reserve is not null && job.IoStatus == "ok":
@@ -128,7 +128,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     static async Task ResumeAsync(LiveGuest guest, BlockJob job) =>
-        await guest.Orders.TryAsync("block-job-resume", new { Device = job.Id });
+        await guest.Orders.TryAsync("job-resume", new { job.Id });
 
     async Task<TimeSpan> CompleteAsync(LiveGuest guest, IGuestControl control, BlockJob job, VolumeInfo marked)
     {
