@@ -204,7 +204,7 @@ public sealed partial class VolumeExport : INbdExport, ILiveVolume
         }
 
         var inside = Math.Clamp(table.AllocatedBytes - offsetBytes, 0, lengthBytes);
-        if (!options.PassTrims || inside == 0)
+        if (inside == 0 || !options.PassTrims())
         {
             return NbdError.None;
         }

@@ -38,7 +38,7 @@ public sealed record VolumeExportOptions(string Name, long MaximumBytes)
     public Func<Func<ValueTask>, ValueTask?>? Issue { get; init; }
 
     /// <summary>
-    /// Pass trims on to the storage. Off by default, because on a shared LUN a late discard is as harmful as a late write.
+    /// Whether to pass a trim on to the storage. It is fenced like a write, because a late discard is as harmful as a late write.
     /// </summary>
-    public bool PassTrims { get; init; }
+    public Func<bool> PassTrims { get; init; } = () => false;
 }

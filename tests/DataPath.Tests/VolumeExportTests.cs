@@ -289,7 +289,7 @@ public sealed class VolumeExportTests : IDisposable
         var export = Volume();
         Assert.Equal(NbdError.None, await export.TrimAsync(0, 256 * KiB, false, default));
         Assert.Empty(device.Calls);
-        var passing = Volume(new("v", 512 * KiB) { PassTrims = true });
+        var passing = Volume(new("v", 512 * KiB) { PassTrims = () => true });
         Assert.Equal(NbdError.None, await passing.TrimAsync(96 * KiB, 256 * KiB, false, default));
         Assert.Equal(["discard 294912 32768"], device.Calls);
         Assert.Equal(NbdError.None, await passing.TrimAsync(256 * KiB, 4 * KiB, false, default));

@@ -20,7 +20,8 @@ static class DomainVerbs
         DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device").In(DomainScope.Home),
         StorageKinds.Command("domain repair").In(DomainScope.Storage),
         DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
-        GuardVerb.Create(), Check(), GarbageVerb.Create(), TrimVerb.Create(), AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
+        GuardVerb.Create(), Check(), GarbageVerb.Create(), StorageKinds.Command("domain trim").In(DomainScope.Home),
+        AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
         DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),
     };
 

@@ -25,6 +25,7 @@ sealed class BlockKind : IStorageKind
     {
         "metadata" => MetadataVerbs.Create(),
         "domain resize-device" => ResizeDeviceVerb.Create(),
+        "domain trim" => TrimVerb.Create(),
         "domain repair" => RepairCommand.Create(),
         "host setup" => HostSetupVerb.Create(),
         _ => null,

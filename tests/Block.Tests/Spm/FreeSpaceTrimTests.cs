@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Tests.Doubles;
 

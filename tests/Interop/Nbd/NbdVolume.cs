@@ -43,7 +43,7 @@ internal sealed class NbdVolume : IAsyncDisposable
         device = DirectBlockDevice.Open(LunPath, sectorSize: sectorSize);
         lane = Lun.OpenData(device);
         Export = new(
-            new("vol", maximumBytes) { HoldLimit = holdLimit ?? TimeSpan.FromSeconds(20), PassTrims = passTrims },
+            new("vol", maximumBytes) { HoldLimit = holdLimit ?? TimeSpan.FromSeconds(20), PassTrims = () => passTrims },
             NextTable(extents),
             sectorSize,
             new GrowthCallback((wanted, _) =>

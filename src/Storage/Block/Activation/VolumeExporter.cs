@@ -96,6 +96,7 @@ sealed class VolumeExporter(
             AnnouncedBytes = volume.Slot is not { Format: VolumeFormat.Cow } ? 0
                 : Math.Max(size, CowSizes.MaximumBytes(SpaceTags.Parse(group.Tags).MaxDiskBytes, group.ExtentSizeBytes)),
             HoldLimit = holdLimit,
+            PassTrims = () => SpaceTags.Parse(domain.Latest.Tags).Discards,
             Issue = lease is null ? null : lease.Issue,
         };
         var export = new VolumeExport(options, table, domain.Lun.SectorSize, growth(volume.Uuid), clock, metrics);

@@ -65,7 +65,14 @@ sealed class VolumeGroupHost(
         .. Paths?.Warnings ?? [],
         .. Metadata?.Warnings ?? [],
         .. activator.Exporter.Mapped?.Warnings ?? [],
+        .. TrimWarnings,
     ];
+
+    IEnumerable<WarningReply> TrimWarnings =>
+        activator.Exporter.Mapped is { DropsTrims: true } && SpaceTags.Parse(domain.Latest.Tags).Discards
+            ? [new(WarningReply.Note, "the domain has discards on, but on this kernel the trims of guests with thin disks do not reach the "
+                + "array. Use Linux 6.4 or later, or set \"activation\": \"nbd\"")]
+            : [];
 
     public IReadOnlyList<string> FragmentedDisks =>
     [

@@ -18,6 +18,9 @@ sealed class VolumeMaps(IDeviceMapper mapper, bool mapsNew, TimeProvider clock)
     /// <summary>A volume that is unsuitable for device-mapper is served over NBD instead of being refused.</summary>
     public bool IsOptional { get; init; }
 
+    /// <summary>Before Linux 6.4, the <c>error</c> table of a tail (R14) turns discards off for every map above it.</summary>
+    public bool DropsTrims => MapsNew && HoldsNew && Environment.OSVersion.Version < new Version(6, 4);
+
     public IEnumerable<WarningReply> Warnings =>
         mapper.StuckRemovals.Select(uuid => new WarningReply(WarningReply.Bad, RemovalStuckException.Describe(uuid)));
 
