@@ -105,7 +105,7 @@ unpack_sanlock() {
 unpack_lab() {
     local target=$tools/lab temporary=$tools/lab.$$ kernel part wanted=()
     # An older clone may have unpacked less.
-    [[ -f $target/vmlinuz && -d $target/modules/fs/btrfs ]] && return 0
+    [[ -f $target/vmlinuz && -d $target/modules/drivers/nvme ]] && return 0
     rm -rf "$target" "$tools"/lab.[0-9]*
     mkdir -p "$temporary" || return 1
     kernel=$(LC_ALL=C apt-cache depends linux-image-amd64 2>/dev/null | awk '$1 == "Depends:" && $2 ~ /^linux-image-[0-9]/ { print $2; exit }')
@@ -113,7 +113,7 @@ unpack_lab() {
     for part in 'arch/x86/kvm/*' 'block/*' 'crypto/*' 'drivers/block/loop.ko' 'drivers/block/nbd.ko' 'drivers/block/virtio_blk.ko' 'drivers/char/*' 'drivers/crypto/ccp/*' 'drivers/md/*' \
         'drivers/net/*net*.ko' 'drivers/net/veth.ko' 'drivers/scsi/*' 'drivers/target/*' 'drivers/virtio/*' 'drivers/watchdog/*' 'fs/9p/*' \
         'fs/btrfs/*' 'fs/configfs/*' 'fs/ext4/*' 'fs/fscache/*' 'fs/jbd2/*' 'fs/lockd/*' 'fs/mbcache.ko' 'fs/netfs/*' 'fs/nfs*' \
-        'fs/overlayfs/*' 'lib/*' 'net/9p/*' 'net/core/*' 'net/dns_resolver/*' 'net/sunrpc/*' 'virt/*'; do
+        'drivers/mfd/*' 'drivers/nvme/*' 'fs/overlayfs/*' 'lib/*' 'net/9p/*' 'net/core/*' 'net/dns_resolver/*' 'net/sunrpc/*' 'virt/*'; do
         wanted+=("*/kernel/$part")
     done
     (cd "$temporary" && download "$kernel" busybox-static &&

@@ -20,6 +20,9 @@ internal static class LabKernel
     /// <summary>What an iSCSI target and its initiator need besides.</summary>
     public static IReadOnlyList<string> Iscsi => InOrder(["target_core_iblock", "iscsi_target_mod", "iscsi_tcp", "dm-service-time", "scsi_dh_alua"]);
 
+    /// <summary>The further modules of an NVMe/TCP target and its initiator.</summary>
+    public static IReadOnlyList<string> Nvme => InOrder(["nvmet-tcp", "nvme-tcp"]);
+
     /// <summary>What a server of NFS and its clients on the same host need besides.</summary>
     public static IReadOnlyList<string> Nfs => InOrder(["ext4", "veth", "nfsd", "nfsv4"]);
 
@@ -54,7 +57,8 @@ internal static class LabKernel
         $"for module in {string.Join(' ', modules.Select(file => Path.GetRelativePath(Directory!, file)))}; do {InHost}/busybox insmod {InHost}/$module 2>/dev/null || true; done";
 
     /// <returns>Files.</returns>
-    private static IReadOnlyList<string> InOrder(IEnumerable<string> modules) => new KernelModules(Path.Combine(Directory!, "modules")).InOrder(modules);
+    public static IReadOnlyList<string> InOrder(IEnumerable<string> modules) =>
+        new KernelModules(Path.Combine(Directory!, "modules")).InOrder(modules);
 
     private static void Write(string path, string init, IEnumerable<string> modules, IEnumerable<string> folders)
     {

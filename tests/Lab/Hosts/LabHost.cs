@@ -78,7 +78,7 @@ internal sealed class LabHost : ILabShell, IAsyncDisposable
             "-device", "virtio-serial-pci", "-device", "virtserialport,chardev=agent,name=lab",
             "-device", "i6300esb", "-action", "watchdog=reset", "-no-reboot",
             "-qmp", $"unix:{qmpSocket},server=on,wait=off",
-            "-device", "virtio-scsi-pci",
+            "-device", "virtio-scsi-pci", .. run.Hardware,
         ];
         foreach (var lun in luns)
         {

@@ -19,6 +19,9 @@ internal sealed class LabRun : IAsyncDisposable
 
     public ChildProcesses Children { get; }
 
+    /// <summary>Further arguments for the QEMU of each host.</summary>
+    public IReadOnlyList<string> Hardware { get; set; } = [];
+
     public string Initramfs => _directory.At("initramfs");
 
     public static LabRun Create()
