@@ -47,13 +47,16 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     /// <summary>Waits until no task is changing the chains of these disks, and returns the pool's volumes.</summary>
     /// <param name="ids">UUIDs of images or volumes.</param>
     /// <param name="toWrite">The disks are needed for writing, so try to fence a silent host whose task blocks one of them (R38).</param>
-    public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(IReadOnlyList<Guid> ids, bool toWrite)
+    /// <param name="justRead">The volumes, if the caller has just read them. Beside a busy SPM, each read transfers the metadata.</param>
+    public async Task<IReadOnlyList<VolumeInfo>> SettledAsync(
+        IReadOnlyList<Guid> ids, bool toWrite, IReadOnlyList<VolumeInfo>? justRead = null)
     {
         HashSet<int> tried = [];
         for (var began = host.Clock.GetTimestamp(); ; await host.PauseAsync(TimeSpan.FromMilliseconds(200)))
         {
             var busy = tasks.Running.SelectMany(task => task.Images).ToList();
-            var all = await host.Volumes.ReadAsync();
+            var all = justRead ?? await host.Volumes.ReadAsync();
+            justRead = null;
             var images = ids.Select(DiskMap.Of(all).FindAddress).OfType<VolumeInfo>()
                 .Select(volume => volume.Slot?.Image ?? default).Concat(ids).ToList();
             var marked = all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image));

@@ -37,9 +37,11 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             throw Refusal.Invalid(objection);
         }
         disks.RefuseUnready(needsHostId: true);
-        var (id, found) = await FindAsync(disk, request.ReadOnly);
+        var before = await host.Volumes.ReadAsync();
+        var (id, found) = Find(disk, before, request.ReadOnly);
         await sizes.TryRecordAsync(found);
-        var all = await disks.SettledAsync([id], toWrite: !request.ReadOnly && !request.Incoming);
+        // Recording may have changed a flat volume's size.
+        var all = await disks.SettledAsync([id], toWrite: !request.ReadOnly && !request.Incoming, found.Slot.IsFlatCow() ? null : before);
         var top = VolumeLookup.FindDisk($"{id}", all);
         var name = request.Qmp is { } qmp ? host.Guests.At(qmp).Name ?? Path.GetFileNameWithoutExtension(qmp) : null;
         await disks.AttachAsync(
@@ -236,9 +238,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
 
     Attachment? Own(Guid disk) => disks.List.All.Find(one => one.Key == (disk, ""));
 
-    async Task<(Guid Id, VolumeInfo Top)> FindAsync(string disk, bool readOnly = false)
+    async Task<(Guid Id, VolumeInfo Top)> FindAsync(string disk) => Find(disk, await host.Volumes.ReadAsync(), readOnly: false);
+
+    static (Guid Id, VolumeInfo Top) Find(string disk, IReadOnlyList<VolumeInfo> all, bool readOnly)
     {
-        var all = await host.Volumes.ReadAsync();
         var top = VolumeLookup.FindDisk(disk, all, readOnly);
         return (DiskMap.Of(all).AddressOf(top), top.Slot is null ? GuestDisk.Usable(top, readOnly: true, all) : top);
     }

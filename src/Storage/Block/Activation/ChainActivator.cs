@@ -58,11 +58,11 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
                         below.Add(layer.Uuid);
                         activator.Exporter.SetExplicit(layer.Uuid, false);
                     }
-                    await activator.ActivateAsync(layer.Name, readOnly: true, route: route);
+                    await activator.ActivateAsync(layer.Name, readOnly: true, route: route, before: view);
                 }
                 var isNew = activator.Find(chain[0].Uuid) is null;
                 var active = await activator.ActivateAsync(
-                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route, incoming);
+                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route, incoming, view);
                 if (isNew)
                 {
                     added.Insert(0, active.Volume);

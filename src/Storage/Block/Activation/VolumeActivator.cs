@@ -54,8 +54,10 @@ sealed class VolumeActivator
 
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     /// <param name="incoming">The volume is read-only until its guest has migrated to this host.</param>
+    /// <param name="before">A view with the volume, if the caller has just read one. It is read again after the entry is written.</param>
     public async Task<ActiveVolume> ActivateAsync(
-        string reference, bool readOnly, bool exclusive = false, DataRoute route = DataRoute.Default, bool incoming = false)
+        string reference, bool readOnly, bool exclusive = false, DataRoute route = DataRoute.Default, bool incoming = false,
+        DomainView? before = null)
     {
         if (readOnly && exclusive)
         {
@@ -75,7 +77,7 @@ sealed class VolumeActivator
                 throw Refusal.Unavailable(
                     "this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
             }
-            var before = await LunReader.ViewAsync(domain, reference);
+            before ??= await LunReader.ViewAsync(domain, reference);
             var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
             domain.Devices.Require(before.Group, volume.Name);
             if (active.Find(volume.Uuid) is { } there)
