@@ -17,6 +17,21 @@ static class DiskIds
             // These two requests can make room in a slot, so a full slot must not refuse them.
             var isRequired = request is not (VolumeChange.Rename or VolumeChange.Set);
             await StoreAsync(volume, work, isRequired, isCondemned: request is DeleteVolumeRequest);
+            if (request is VolumeChange.CreateSnapshot or VolumeChange.Revert or LiveStep.Overlays)
+            {
+                await SeparateRetiredAsync(work.Find(volume.Name), work);
+            }
+        }
+    }
+
+    /// <summary>Gives replaced content an id of its own. A new top above it would otherwise claim that of the restored disk.</summary>
+    static async Task SeparateRetiredAsync(VolumeInfo volume, ImageWork work)
+    {
+        var disks = DiskMap.Of(work.Volumes);
+        var isRetiredEnd = disks.PartOf(volume) == DiskPart.Retired && work.ChildrenOf(volume).Count == 0;
+        if (isRetiredEnd && volume.Slot is { } slot && disks.TopsIn(slot.Image) is not [] && slot.DiskId() is null)
+        {
+            await WriteAsync(volume, RequestId.UuidOf($"retired\n{volume.Uuid}"), work);
         }
     }
 
