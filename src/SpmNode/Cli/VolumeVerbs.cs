@@ -280,8 +280,10 @@ static class VolumeVerbs
             }
             if (parsed.GetValue(count) is { } all)
             {
-                // The first volume has shown that the request is valid; create the rest concurrently.
-                var more = await Task.WhenAll(Enumerable.Range(2, all - 1).Select(number => pool.AskAsync(Numbered(asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() }, name: parsed.GetValue(alias) ?? parsed.GetValue(name), number), null, stop)));
+                var others = Enumerable.Range(2, all - 1).Select(number => Numbered(
+                    asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() },
+                    parsed.GetValue(alias) ?? parsed.GetValue(name), number));
+                var more = await VolumeBatch.CreateAsync(pool, others, stop);
                 VolumeOutput.Print([created, .. more], asJson);
                 return;
             }

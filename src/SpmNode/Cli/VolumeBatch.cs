@@ -1,0 +1,21 @@
+namespace OvirtSpm.SpmNode.Cli;
+
+/// <summary>Creates the further volumes of <c>--count</c>, after the first has shown that the request is valid.</summary>
+static class VolumeBatch
+{
+    public static async Task<IReadOnlyList<VolumeReply>> CreateAsync(
+        IStoragePool pool, IEnumerable<CreateVolumeRequest> requests, CancellationToken stop)
+    {
+        if (pool is NodeClient)
+        {
+            return await Task.WhenAll(requests.Select(request => pool.AskAsync(request, null, stop)));
+        }
+        // Without a node, each request is a term as SPM of its own.
+        List<VolumeReply> created = [];
+        foreach (var request in requests)
+        {
+            created.Add(await pool.AskAsync(request, null, stop));
+        }
+        return created;
+    }
+}
