@@ -27,7 +27,7 @@ public sealed class DeviceWatchdogTests : IDisposable
     }
 
     [Theory]
-    [InlineData("i6300ESB timer", 0x8180, "set 61")]
+    [InlineData("i6300ESB timer", 0x8180, "set 59")]
     [InlineData("SP5100 TCO timer", 0x8180, "set 61")]
     [InlineData("IPMI", 0, "set 61")]
     [InlineData("iTCO_wdt", 0x8180, "set 30")]

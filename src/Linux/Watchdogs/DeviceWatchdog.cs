@@ -173,9 +173,9 @@ public sealed class DeviceWatchdog : IWatchdog, IDisposable
                 + $"other hosts take over {timing.HostDead.TotalSeconds:0} s after this host's last renewal, before it would be reset. "
                 + $"Create the pool with a --watchdog-timeout, or start with --watchdog none.\n{timing.Explain()}";
         }
-        var requested = TimeSpan.FromSeconds(Math.Floor(timing.WatchdogTimeout.TotalSeconds / driver.Expiries));
+        var requested = TimeSpan.FromSeconds(Math.Max(2, Math.Floor(timing.WatchdogTimeout.TotalSeconds / driver.Stretch)));
         timeout = file.SetTimeout(requested);
-        var latestReset = timeout * driver.Expiries;
+        var latestReset = TimeSpan.FromSeconds(Math.Round(timeout.TotalSeconds * driver.Stretch));
         if (latestReset > timing.WatchdogTimeout || timeout < TimeSpan.FromSeconds(2))
         {
             return $"{file.Path} ({identity}) sets a timeout of {timeout.TotalSeconds:0} s when {requested.TotalSeconds:0} s is requested: "

@@ -9,12 +9,17 @@ sealed record WatchdogDriver(uint Options, string Identity)
     /// <summary><c>ipmi_watchdog</c> has all of these features, but reports none.</summary>
     public bool HasNeededFeatures => (Options & Needed) == Needed || Identity == "IPMI";
 
-    /// <summary>How many times the timeout may pass before the reset.</summary>
-    /// <remarks>
-    /// Intel's TCO timer resets at its second expiry, though some boards do so at the first. <c>wdat_wdt</c> drives whatever timer the
-    /// firmware describes, which on Intel's boards is the same one.
-    /// </remarks>
-    public int Expiries => Identity is "iTCO_wdt" or "wdat_wdt" ? 2 : 1;
+    /// <summary>The longest time until the reset, as a multiple of the timeout that the driver reports.</summary>
+    public double Stretch => Identity switch
+    {
+        // Intel's TCO timer resets at its second expiry, though some boards do so at the first.
+        "iTCO_wdt" => 2,
+        // This drives whatever timer the firmware describes, which on Intel's boards is the same one.
+        "wdat_wdt" => 2,
+        // The driver counts 1,024 ticks for a second, and a tick takes up to 0.993 ms.
+        "i6300ESB timer" => 1.02,
+        _ => 1,
+    };
 
     public bool HasPretimeout => (Options & Libc.WDIOF_PRETIMEOUT) != 0;
 
