@@ -1,11 +1,12 @@
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
-/// <summary>Discards the free extents of a domain without a single write, so that it works on a thin array that is full.</summary>
+/// <summary>Discards the unused space of a domain without a single write, so that it works on a thin array that is full.</summary>
 /// <remarks>
 /// Even a lease needs writes. So no host may be in the domain, and that is checked again before each step. A step that hangs while a node
-/// starts can land in a volume, as the late write of any offline command can. Guests may keep running: their extents are not free.
+/// starts can land in a volume, as the late write of any offline command can. Guests may keep running: their volumes stay active.
 /// </remarks>
 static class OfflineTrim
 {
@@ -26,6 +27,7 @@ static class OfflineTrim
         var group = await SettledGroupAsync(domain, read);
         var runs = new VolumeGroupDraft(group, domain.Devices.CanAllocateOn).FreeRunsFrom(0, 0)
             .Select(run => SegmentOf(domain, group, run)).ToList();
+        runs.AddRange(await UnusedEndsAsync(domain, group));
         var supported = runs.FindAll(run => run.Device.DiscardStepBytes > 0);
         var (totalBytes, doneBytes) = (supported.Sum(run => run.LengthBytes), 0L);
         foreach (var run in supported)
@@ -45,6 +47,10 @@ static class OfflineTrim
                 progress.Report((double)doneBytes / totalBytes);
             }
         }
+        foreach (var device in supported.Select(run => run.Device).Distinct())
+        {
+            await device.FlushAsync();
+        }
         return new TrimReply(doneBytes, Next: null, [.. runs.Except(supported).Select(run => run.Device.Name).Distinct()]);
     }
 
@@ -60,6 +66,39 @@ static class OfflineTrim
                 + "Free some space on the array in another way, and start a node.");
         }
         return group;
+    }
+
+    /// <summary>The space after the images of inactive thin volumes. A new volume often gets the extents of a deleted one.</summary>
+    static async Task<List<VolumeSegment>> UnusedEndsAsync(PoolDomain domain, VolumeGroup group)
+    {
+        var view = await DomainView.ReadAsync(domain, group);
+        var maps = await ActivationMaps.ReadAllAsync(domain);
+        var changing = (await domain.Journal.ReadAsync(group)).State().Open.Select(operation => view.Find(operation.Volume)?.Tags.Image);
+        var busyImages = view.Volumes.Where(volume => volume.Mark is not null).Select(volume => volume.Tags.Image).Union(changing).ToList();
+        List<VolumeSegment> ends = [];
+        foreach (var volume in view.Volumes.Where(volume => volume is { Slot.Format: VolumeFormat.Cow, Problems.Count: 0 }))
+        {
+            var isIdle = maps.UsersOf(volume.Tags.Slot!.Value) is [] && !busyImages.Contains(volume.Tags.Image);
+            if (isIdle && view.ImageOf(volume) is { } image && await EndOfAsync(image) is { } endBytes && endBytes < image.SizeBytes)
+            {
+                ends.AddRange(domain.Devices.Table(group, group.Find(volume.Name)!).Locate(endBytes, image.SizeBytes - endBytes));
+            }
+        }
+        return ends;
+    }
+
+    /// <returns>Null for an image that needs a repair, which might find data beyond its end.</returns>
+    static async Task<long?> EndOfAsync(VolumeImage image)
+    {
+        try
+        {
+            var end = await Qcow2End.FindAsync(image);
+            return end.Method == EndMethod.Refcounts ? CowSizes.RoundUp(end.EndOffset, 1 << 20) : null;
+        }
+        catch (Qcow2Refused)
+        {
+            return null;
+        }
     }
 
     static VolumeSegment SegmentOf(PoolDomain domain, VolumeGroup group, ExtentRun run)
