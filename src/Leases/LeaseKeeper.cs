@@ -86,6 +86,9 @@ public sealed partial class LeaseKeeper
     /// </summary>
     public Func<ulong, bool>? IsOwnGeneration { get; init; }
 
+    /// <summary>R36: each generation has <see cref="LeaderRecord.IsMarked"/> from the first write of its join.</summary>
+    public bool MarksHostId { get; init; }
+
     internal Func<int, ulong, TimeSpan?> WatchdogTimeoutOf => watchdogTimeoutOf;
 
     internal LeaseName Lockspace => lockspace;
@@ -113,7 +116,7 @@ public sealed partial class LeaseKeeper
         }
 
         var isRestart = IsOwnGeneration is not null && Generation == 0;
-        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsOwnGeneration, isRestart);
+        var join = new HostIdJoin(hostName, hostId, timing, watchdogTimeoutOf, IsOwnGeneration, isRestart) { MarksHostId = MarksHostId };
         JoinOutcome? outcome = null;
         try
         {

@@ -10,6 +10,9 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <param name="Url">The advertised API address; empty if there is none.</param>
 public sealed record HostIdentity(int HostId, string Name, string StateDirectory, Guid MachineId, Guid BootId, string Url, string Build)
 {
+    /// <summary>R36: whether this process can be an interim SPM. An offline command, which has no address, cannot.</summary>
+    public bool SparesDeposed { get; init; } = Url.Length > 0;
+
     /// <summary>
     /// R30: the name under which the host id is held. It must be unique, because it distinguishes two claimants of one id.
     /// </summary>

@@ -71,7 +71,7 @@ sealed class Membership(
             controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, identity.HostId, identity.LeaseName, timing, bootClock, choice,
             WatchdogTimeoutOf, Guard)
         {
-            RenewalVeto = Guard.Objection,
+            RenewalVeto = Guard.Objection, MarksHostId = identity.SparesDeposed,
             // R30: require the same boot. After a reboot, the sector could belong to the machine that this one was cloned from.
             IsOwnGeneration = generation => RecordOf(identity.HostId, generation) is { } previous
                 && (previous.MachineId, previous.BootId) == (identity.MachineId, identity.BootId),
@@ -239,7 +239,8 @@ sealed class Membership(
     /// <summary>A keeper that can acquire another host id, under a lease name that no other attempt has (R30).</summary>
     public LeaseKeeper KeeperOfOther(int hostId, string name) => new(
         controlArea.Ids, controlArea.Geometry, controlArea.Lockspace, hostId,
-        (identity with { Name = name, MachineId = RandomIdentity.Guid(choice) }).LeaseName, timing, bootClock, choice, WatchdogTimeoutOf);
+        (identity with { Name = name, MachineId = RandomIdentity.Guid(choice) }).LeaseName, timing, bootClock, choice, WatchdogTimeoutOf)
+    { MarksHostId = identity.SparesDeposed };
 
     /// <summary>True if the cached records show that 'spm host forget' has made this host id available again.</summary>
     public bool IsForgotten(HostView host) => host.State == HostState.Free && host.Id <= known.Length

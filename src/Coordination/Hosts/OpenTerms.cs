@@ -68,22 +68,40 @@ sealed class OpenTerms(Membership membership)
     public async Task<string?> FindObstacleAsync(int spm, bool afresh)
     {
         var table = membership.Keeper!.Hosts;
-        var held = afresh
-            ? (await HostWatch.HeldAsync(ControlArea)).Select(host => (Id: host.HostId, Generation: host.Lease?.OwnerGeneration ?? 0))
-            : table.Snapshot().Where(host => host.State != HostState.Free).Select(host => (host.Id, host.Generation));
-        var others = held.Where(host => host.Id != spm && host.Id != membership.Identity.HostId
+        var unmarked = afresh
+            ? from host in await HostWatch.HeldAsync(ControlArea)
+              where !(host.IsReadable && host.Lease!.IsMarked)
+              select (Id: host.HostId, Generation: host.Lease?.OwnerGeneration ?? 0, Name: $"{host.Lease?.Resource}")
+            : from host in table.Snapshot()
+              where host.State != HostState.Free && !host.IsMarked
+              select (host.Id, host.Generation, host.Name);
+        var others = unmarked.Where(host => host.Id != spm && host.Id != membership.Identity.HostId
             && !(table.Find(host.Id) is { State: HostState.Dead } dead && dead.Generation == host.Generation)).ToList();
+        // Releases up to 1.2.0 write no mark. Their member record follows the join.
         var members = others is [] ? [] : await new MemberRecordStore(ControlArea).ReadUpToAsync(Math.Min(others[^1].Id, SpmLayout.Hosts));
-        foreach (var (id, generation) in others)
+        foreach (var (id, generation, leaseName) in others)
         {
-            if (id > members.Length || members[id - 1].Newest is not { SparesDeposed: true } member || member.Generation < generation)
+            var member = id <= members.Length ? members[id - 1].Newest : null;
+            var isCurrent = member?.Generation >= generation;
+            if (!isCurrent || !member!.SparesDeposed)
             {
-                var record = membership.RecordOf(id, generation);
-                return $"{KnownHost.Label(id, record?.Name)} " + (record is null ? "is still joining, or is another program such as sanlock"
-                    : record.Url.Length == 0 ? "is an offline command" : "runs an earlier release");
+                return $"{KnownHost.Label(id, membership.RecordOf(id, generation)?.Name)} {Describe(id, leaseName, isCurrent)}";
             }
         }
         return null;
+    }
+
+    static string Describe(int id, string leaseName, bool hasMemberRecord)
+    {
+        if (!HostIdentity.IsLeaseName(leaseName))
+        {
+            return "is held by another program, such as sanlock";
+        }
+        if (id is >= OfflineHostIds.First and <= OfflineHostIds.Last)
+        {
+            return "is an offline command";
+        }
+        return hasMemberRecord ? "runs an earlier release" : "is still joining, or runs a build from before 1.0.0";
     }
 
     async Task WriteAsync(PoolFence fence, TermRecord record)

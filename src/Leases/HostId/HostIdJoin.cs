@@ -30,6 +30,9 @@ internal sealed class HostIdJoin(
     private TimeSpan seenAt;
     private TimeSpan? joinWaitEnds;
 
+    /// <inheritdoc cref="LeaseKeeper.MarksHostId"/>
+    public bool MarksHostId { get; init; }
+
     /// <summary>The last record written, or null before the first write.</summary>
     public LeaderRecord? Written { get; private set; }
 
@@ -89,7 +92,7 @@ internal sealed class HostIdJoin(
         IssuedAt = now;
         if (Written is null)
         {
-            return Written = seen! with
+            var first = seen! with
             {
                 OwnerId = (ulong)hostId,
                 OwnerGeneration = seen!.OwnerGeneration + 1,
@@ -100,6 +103,7 @@ internal sealed class HostIdJoin(
                 WriteGeneration = 0,
                 WriteTimestamp = 0,
             };
+            return Written = MarksHostId ? first.Marked() : first;
         }
 
         return Written = Written with { Timestamp = LeaseClock.OnDisk(now, Written.Timestamp) };

@@ -69,7 +69,7 @@ public sealed class HostTable
         var record = seen.Record;
         var ioTimeout = TimeSpan.FromSeconds(record?.IoTimeoutSeconds ?? 0);
         return new HostView(hostId, record?.OwnerGeneration ?? 0, record?.Resource ?? default, StateOf(hostId, seen),
-            seen.LastChange, seen.ProvenUnchanged, ioTimeout, record?.Timestamp ?? 0);
+            seen.LastChange, seen.ProvenUnchanged, ioTimeout, record?.Timestamp ?? 0) { IsMarked = record?.IsMarked == true };
     }
 
     /// <summary>Whether a host id's sector has changed since this process first read it.</summary>

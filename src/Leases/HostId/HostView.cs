@@ -12,4 +12,7 @@ public readonly record struct HostView(
     int Id, ulong Generation, LeaseName Holder, HostState State, TimeSpan Since, TimeSpan UnchangedFor, TimeSpan IoTimeout, ulong Timestamp)
 {
     public string Name => Holder.ToString();
+
+    /// <inheritdoc cref="LeaderRecord.IsMarked"/>
+    public bool IsMarked { get; init; }
 }

@@ -14,7 +14,8 @@ namespace OvirtSpm.Leases.OnDisk;
 /// 176 u64 write id     184 u64 write generation                 192 u64 write timestamp
 /// 256 256 bytes host id bitmap (lockspace; not part of this record)
 /// </code>
-/// Bytes 172 to 199 lie outside the checksum. Source: sanlock 3.8.5, leader.h; measured with "direct init", "direct dump".
+/// A node stores its mark in unused1 (<see cref="IsMarked"/>). Bytes 172 to 199 lie outside the checksum.
+/// Source: sanlock 3.8.5, leader.h; measured with "direct init", "direct dump".
 /// </remarks>
 public sealed record LeaderRecord
 {
@@ -23,6 +24,7 @@ public sealed record LeaderRecord
     private const uint HostIdMagic = 0x12212010;
     private const uint ResourceMagic = 0x06152010;
     private const uint ClearedMagic = 0x11282016;
+    private const ulong MarkBase = 0x53504D00_00000000;
     private const int MagicOffset = 0;
     private const int VersionOffset = 4;
     private const int FlagsOffset = 8;
@@ -88,6 +90,13 @@ public sealed record LeaderRecord
 
     /// <summary>The holder's io timeout in seconds as read from a lockspace sector; 0 when it states none.</summary>
     public int IoTimeoutSeconds => IoTimeoutField & 0xFF;
+
+    /// <summary>R36: the process that acquired this generation of the host id spares a deposed SPM.</summary>
+    /// <remarks>The mark names its generation, because sanlock and earlier releases copy the field into the next one.</remarks>
+    public bool IsMarked => Unused1 == MarkBase + OwnerGeneration;
+
+    /// <summary>This record with the mark of its generation.</summary>
+    public LeaderRecord Marked() => this with { Unused1 = MarkBase + OwnerGeneration };
 
     /// <param name="sector">At least 200 bytes from the start of the sector.</param>
     /// <param name="leader">The parsed record, even if its checksum is wrong; null after any other error.</param>

@@ -228,8 +228,10 @@ sealed partial class SpmRole(
         var preferences = isolation.IsUntaken(seen.LeaseVersion)
             ? membership.Preferences with { Maintenance = false } : membership.Preferences;
         var best = succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId);
+        // All hosts poll an open term every second. A preferred host that takes longer is probably restarting.
+        var deference = condition == SpmCondition.Suspected ? RolePace.OpenPoll : pace.Deference;
         var wait = ElectionDelay.Wait(
-            membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, pace.Deference,
+            membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, deference,
             best?.Preference ?? 0, health?.Problem is not null || isolation.IsCutOff);
         return wait is { } time && Now - couldSince.Value.At >= time;
     }

@@ -91,6 +91,8 @@ internal sealed record Mutant(
             "src/LvmMetadata", "Store/MetadataWriter.cs", "i < Spared.Count ?", "i + 9 < Spared.Count ?") { Deposes = true },
         new("interim-term-opens", "R36: an interim SPM agrees to be deposed",
             "src/Storage/Block", "Spm/Terms/TermPlan.cs", "{ Open: not null, Spared: null };", "{ Open: not null };") { Deposes = true },
+        new("inherited-mark-trusted", "R36: the mark of an earlier generation counts for the build that has copied it",
+            "src/Leases", "OnDisk/LeaderRecord.cs", "Unused1 == MarkBase + OwnerGeneration;", "Unused1 > MarkBase;") { Deposes = true },
         new("deposed-counts-as-over", "R37: a deposed SPM's vote ends its term although it is not released",
             "src/Leases", "Resource/ResourceLease.Deposed.cs", "version && vote.IsReleased))", "version))") { Deposes = true },
         new("answering-host-fenced", "R38: a host is fenced although its machine answers",

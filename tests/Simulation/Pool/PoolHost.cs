@@ -46,6 +46,7 @@ internal sealed class PoolHost
         clocks = new ClockStop(world.Scheduler);
         Path = new SimPath(id, world.Disk, world.Scheduler, world.Choice);
         Watchdog = new SimWatchdog(world, this);
+        Build = id == world.Options.EarlierRelease ? SimBuild.SparesNothing : SimBuild.Current;
     }
 
     public int Id { get; }
@@ -75,6 +76,9 @@ internal sealed class PoolHost
 
     /// <summary>Larger than the pool's for a host that was set up differently.</summary>
     public LeaseTiming? OwnTiming { get; set; }
+
+    /// <summary>The program that its next start runs.</summary>
+    public SimBuild Build { get; set; }
 
     public IEnumerable<SimGuest> Guests => guests.Values;
 
@@ -288,7 +292,8 @@ internal sealed class PoolHost
         Watchdog.Begin(clock);
         var lun = new SimLun(Path, life) { Refused = OnLockRefused };
         var domain = Domain = await PoolDomain.OpenAsync(lun);
-        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, "sim");
+        var build = Build;
+        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, "sim") { SparesDeposed = build == SimBuild.Current };
         // C14: the forgotten machine starts with its saved host id just while its successor's node restarts.
         if (forgottenMachine is { } old && (await new HostRecordStore(domain).ReadAsync(Id)).Newest?.MachineId == machine
             && await new HostIdOwnership(domain, identity with { MachineId = old }).IsRecordedAsync())
@@ -332,13 +337,14 @@ internal sealed class PoolHost
         var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)
         {
             Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
+            Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };
-        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock) : null;
+        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock, build) : null;
         await node.RunAsync(() => LeftServed = [], stop);
     }
 
     /// <summary>Writes a member record after each join, as the node's messaging service does.</summary>
-    private async Task AnnounceAsync(Membership membership, TimeProvider clock)
+    private async Task AnnounceAsync(Membership membership, TimeProvider clock, SimBuild build)
     {
         for (var announced = 0ul; ; await Coordination.Pause.ForAsync(TimeSpan.FromSeconds(1), clock, CancellationToken.None))
         {
@@ -348,7 +354,7 @@ internal sealed class PoolHost
                 {
                     await membership.PublishMemberAsync(sequence => new MemberRecord(
                         world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0,
-                        SparesDeposed: Id != world.Options.EarlierRelease));
+                        SparesDeposed: build != SimBuild.SparesNothing));
                     announced = generation;
                 }
             }

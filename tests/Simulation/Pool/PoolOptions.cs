@@ -24,6 +24,9 @@ internal sealed record PoolOptions(
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? EarlierRelease { get; init; }
 
+    /// <summary>Hosts defer to a preferred one in an election. Their handover notices are lost.</summary>
+    public bool HasPreferences { get; init; }
+
     /// <summary>Hosts have one; its timeout is the pool's.</summary>
     public bool HasWatchdog { get; init; }
 }

@@ -74,6 +74,10 @@ internal sealed class PoolRun
         {
             new FalseSuspicions(World, faulty).Begin();
             new PoolOperator(World, faulty).Begin();
+            if (World.Seed % 8 == 7)
+            {
+                Downgrade.Schedule(World, faulty / 2);
+            }
         }
 
         World.RunFor(faulty);

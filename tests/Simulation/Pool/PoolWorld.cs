@@ -101,6 +101,9 @@ internal sealed class PoolWorld : SimWorld
 
     public StrayIo Stray { get; }
 
+    /// <summary>C16: set once a host runs a build that spares nothing.</summary>
+    public Downgrade? Downgrade { get; set; }
+
     /// <summary>When metadata was last read or written by one of ours.</summary>
     public TimeSpan MetadataTouched { get; private set; }
 
@@ -175,6 +178,7 @@ internal sealed class PoolWorld : SimWorld
             }
         }
 
+        Downgrade?.Check();
         return Failure is not null;
     }
 

@@ -1,0 +1,144 @@
+using OvirtSpm.Contracts;
+using static OvirtSpm.Simulation.Pool.FailoverScenario;
+
+namespace OvirtSpm.Simulation.Pool;
+
+/// <summary>R36: the SPM dies while another host joins, at the default timeouts.</summary>
+public sealed class JoiningTakeoverTests
+{
+    /// <summary>How the node comes to join, and the seconds from its start to the SPM's death. A join after a reboot takes 50.5 s.</summary>
+    public static TheoryData<string, double> Joins =>
+    [
+        ("first", 1), ("stopped", 16.5), ("crashed", 0), ("rebooted", 29),
+        .. from how in (string[])["first", "stopped", "crashed", "rebooted"]
+           from step in Enumerable.Range(1, Sweep.Count(sample: 0, whole: 22))
+           select (how, step * 2.45),
+    ];
+
+    [Theory]
+    [MemberData(nameof(Joins))]
+    [Trait("sweep", "sim")]
+    public void R36_a_dead_SPM_is_deposed_within_six_seconds_while_a_host_joins(string how, double seconds)
+    {
+        var world = how == "first" ? WithoutThirdHost() : Settled(Quick, 1);
+        var spm = world.Leader!;
+        var joiner = world.Hosts.Last(host => host != spm);
+        Restart(world, joiner, how);
+        world.RunFor(Seconds(seconds));
+        Assert.DoesNotContain(world.Hosts.SelectMany(host => host.Node?.SpmRole?.Problems ?? []), IsSuspension);
+        spm.Reset();
+        Serves(world, within: 6);
+        Assert.Equal(spm.Id, world.Leader!.LeadingTerm!.Fence.Deposed);
+    }
+
+    [Fact]
+    public void A_host_that_dies_in_its_join_does_not_suspend_quick_takeover()
+    {
+        var world = Settled(Quick, 1);
+        var spm = world.Leader!;
+        var joiner = world.Hosts.Last(host => host != spm);
+        Restart(world, joiner, "stopped");
+        world.RunFor(Seconds(5));
+        joiner.Reset();
+        world.RunFor(Seconds(35));
+        Assert.DoesNotContain(spm.Node!.SpmRole!.Problems, IsSuspension);
+        spm.Reset();
+        Serves(world, within: 6);
+    }
+
+    [Fact]
+    public void A_preferred_host_that_is_rebooting_does_not_delay_the_takeover()
+    {
+        var world = Settled(Quick with { HasPreferences = true }, 1);
+        var spm = world.Leader!;
+        var preferred = world.Hosts.Last(host => host != spm);
+        Assert.Null(Try(world, preferred, () => preferred.Node!.Membership.SetPreferencesAsync(new(100, Maintenance: false))));
+        world.RunFor(Seconds(15));
+        Restart(world, preferred, "rebooted");
+        spm.Reset();
+        Serves(world, within: 6);
+    }
+
+    [Fact]
+    public void A_host_id_that_the_SPM_is_forgetting_does_not_suspend_quick_takeover()
+    {
+        var world = Settled(Quick, 1);
+        var spm = world.Leader!;
+        var gone = world.Hosts.Last(host => host != spm);
+        Stop(world, gone);
+        spm.Post(() => _ = spm.Pool!.AskAsync(new ForgetHostRequest($"{gone.Id}")));
+        world.RunFor(Seconds(5));
+        Assert.Equal(3, Coordination.Hosts.HostWatch.HeldAsync(world.Domain).GetAwaiter().GetResult().Count);
+        spm.Reset();
+        Serves(world, within: 6);
+    }
+
+    /// <summary>The earlier release copies the mark of the generation before it.</summary>
+    [Fact]
+    public void R36_a_host_that_joins_with_an_earlier_release_suspends_quick_takeover_until_its_member_record()
+    {
+        var world = Settled(Quick, 1);
+        var spm = world.Leader!;
+        var joiner = world.Hosts.Last(host => host != spm);
+        joiner.Build = SimBuild.FlagOnly;
+        Restart(world, joiner, "stopped");
+        world.RunFor(Seconds(1));
+        spm.Reset();
+        world.RunFor(Seconds(18));
+        Assert.Null(world.Leader);
+        Serves(world, within: 6);
+    }
+
+    [Fact]
+    public void A_host_without_its_member_record_is_not_reported_as_an_earlier_release()
+    {
+        var world = Settled(Quick, 1, isBusy: false);
+        var spm = world.Leader!;
+        var joiner = world.Hosts.Last(host => host != spm);
+        joiner.Build = SimBuild.FlagOnly;
+        Restart(world, joiner, "stopped");
+        world.RunUntil(_ => joiner.Node?.Role == Node.Roles.RoleName.Following, Seconds(25), "the join");
+        joiner.Freeze();
+        world.RunFor(Seconds(35));
+        Assert.Contains(spm.Node!.SpmRole!.Problems, problem =>
+            problem.Contains($"'host{joiner.Id}' (host id {joiner.Id}) is still joining", StringComparison.Ordinal));
+    }
+
+    private static bool IsSuspension(string problem) => problem.StartsWith("quick takeover is suspended", StringComparison.Ordinal);
+
+    private static PoolWorld WithoutThirdHost()
+    {
+        var world = new PoolWorld(Quick, 1);
+        world.Hosts[2].Reset();
+        world.RunUntil(IsFull, Seconds(60), "an SPM");
+        new PoolClient(world, volumes: 4, meanMilliseconds: 200).Begin();
+        world.RunUntil(w => w.Acknowledgements > 10, Seconds(60), "the first extends");
+        return world;
+    }
+
+    private static void Restart(PoolWorld world, PoolHost host, string how)
+    {
+        switch (how)
+        {
+            case "stopped":
+                Stop(world, host);
+                break;
+            case "crashed":
+                host.Kill();
+                break;
+            case "rebooted":
+                host.Reset();
+                break;
+        }
+        host.Start();
+    }
+
+    /// <summary>Stops the node in good order, and keeps its supervisor from starting it again.</summary>
+    private static void Stop(PoolWorld world, PoolHost host)
+    {
+        host.Stop();
+        world.RunUntil(_ => !host.IsUp, Seconds(30), "the node's exit");
+        host.Start();
+        host.Kill();
+    }
+}
