@@ -19,6 +19,7 @@ namespace OvirtSpm.Contracts;
 /// </param>
 /// <param name="StaleWrites">The number of late metadata writes by a former SPM that this node has detected and repaired.</param>
 /// <param name="DeposedHostId">Set while this node is the interim SPM: the former SPM, which may still write.</param>
+/// <param name="LeaderMayBeDeposed">Another host is the SPM, and quick takeover would replace it within seconds.</param>
 public sealed record StatusReply(
     string Domain,
     int HostId,
@@ -52,7 +53,8 @@ public sealed record StatusReply(
     IReadOnlyList<WarningReply>? Ranked = null,
     string Kind = "block",
     DataPathReply? DataPath = null,
-    int? DeposedHostId = null);
+    int? DeposedHostId = null,
+    bool LeaderMayBeDeposed = false);
 
 /// <summary>The path that guest I/O takes to a LUN.</summary>
 /// <param name="Activation">How the next volume will be activated: <c>dm</c> or <c>nbd</c>.</param>

@@ -43,6 +43,17 @@ public sealed class NodeCallsTests
         Assert.Contains($"--listen ADDRESS:{new Uri(served.Url).Port}", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Under_quick_takeover_an_SPM_that_does_not_answer_is_said_to_be_replaced_within_seconds()
+    {
+        var dead = Nowhere();
+        var node = new ScriptedNode { Leader = () => dead, LeaderUrl = dead, LeaderSilentSeconds = 4, LeaderMayBeDeposed = true };
+        await using var served = await ServedNode.StartAsync(node);
+        await using var client = new NodeClient(served.Url);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => client.AskAsync(new DeleteVolumeRequest("v")));
+        Assert.Contains("If it is dead, another host takes over within seconds.", refusal.Message, StringComparison.Ordinal);
+    }
+
     /// "no answer from http://…: Is the node running there?" named the node that had answered.
     [Fact]
     public async Task An_SPM_that_does_not_answer_is_named_with_the_time_until_the_next_one()

@@ -12,6 +12,9 @@ namespace OvirtSpm.Api.Client;
 /// <param name="IsElsewhere">The SPM is on another machine, but advertises an address that works only locally.</param>
 sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? Bound, bool IsElsewhere)
 {
+    /// <inheritdoc cref="StatusReply.LeaderMayBeDeposed"/>
+    public bool MayBeDeposed { get; init; }
+
     /// <param name="status">The status from another node; null if that does not respond either.</param>
     /// <param name="url">The address at which the SPM was contacted.</param>
     public static SpmSilence Of(StatusReply? status, string url)
@@ -19,7 +22,11 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
         var known = status?.LeaderUrl?.TrimEnd('/') == url.TrimEnd('/') ? status : null;
         return new SpmSilence(
             known?.LeaderName, url, known?.LeaderSilentSeconds is { } silent ? TimeSpan.FromSeconds(silent) : null,
-            status is { FailoverBoundSeconds: > 0 } ? TimeSpan.FromSeconds(status.FailoverBoundSeconds) : null, known?.LeaderOutOfReach ?? false);
+            status is { FailoverBoundSeconds: > 0 } ? TimeSpan.FromSeconds(status.FailoverBoundSeconds) : null,
+            known?.LeaderOutOfReach ?? false)
+        {
+            MayBeDeposed = known?.LeaderMayBeDeposed ?? false,
+        };
     }
 
     /// <param name="why">The transport error.</param>
@@ -34,6 +41,10 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
     /// <summary>Describes when another host will take over if the SPM is dead.</summary>
     public string Outlook()
     {
+        if (MayBeDeposed)
+        {
+            return "If it is dead, another host takes over within seconds.";
+        }
         var since = Silent is { } silent ? $"It renewed its lease {Seconds(silent)} ago; if" : "If";
         var left = Bound - (Silent ?? TimeSpan.Zero);
         return left is null ? $"{since} it is dead, another host takes over."

@@ -41,26 +41,27 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
                 $"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again "
                 + "in a few seconds.");
         }
+        var silence = SilenceOf(role, seen);
         return record switch
         {
             null => new LeaderRoute.None($"the SPM is host id {seen.OwnerId}, which has no record on the LUN: its address is unknown."),
             { Url: "" } => new LeaderRoute.None($"the SPM is '{record.Name}', an offline command; try again when it has completed."),
             _ when address?.IsAnsweredHere(record.Url) != true => clones?.Objection(record) is { } objection
                 ? new LeaderRoute.None(
-                    objection.TransportError is { } why ? $"{SilenceOf(seen, record).Describe(why)} {CloneAdvice}" : objection.Message,
+                    objection.TransportError is { } why ? $"{silence.Describe(why)} {CloneAdvice}" : objection.Message,
                     Soon: true)
-                : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, SilenceOf(seen, record)) { Replaced = replaced },
+                : new LeaderRoute.There(seen.OwnerId, record.Name, record.Url, silence) { Replaced = replaced },
             // A node that restarts under another host id has the same address as its previous process.
             _ when IsThisMachine(record) => new LeaderRoute.None(
                 $"the SPM was {KnownHost.Label(record.Host, record.Name)}, at the address that this node has now. "
-                + $"{SilenceOf(seen, record).Outlook()}"),
+                + $"{silence.Outlook()}"),
             _ => new LeaderRoute.None(OutOfReach(record)),
         };
     }
 
     /// <summary>Details for the error message if the SPM does not respond; null if this host is the SPM, or there is none.</summary>
-    public SpmSilence? SilenceOf(LeaderView? seen) =>
-        seen is { IsReadable: true, IsFree: false } && seen.OwnerId != Self.HostId ? SilenceOf(seen, membership.RecordOf(seen.OwnerId, seen.Generation)) : null;
+    public SpmSilence? SilenceOf(SpmRole? role) =>
+        role?.Leader is { IsReadable: true, IsFree: false } seen && seen.OwnerId != Self.HostId ? SilenceOf(role, seen) : null;
 
     /// <summary>Explains why the SPM's advertised address cannot work from this host; null if it may work.</summary>
     public string? Problem(LeaderView? seen) =>
@@ -75,10 +76,15 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         $"the SPM, {KnownHost.Label(spm.Host, spm.Name)}, advertises the address {spm.Url}, which leads back to whichever host uses it. "
         + $"{NodeAddress.Advice("the SPM's node", spm.Url)}";
 
-    SpmSilence SilenceOf(LeaderView seen, HostRecord? record) => new(
-        record?.Name, record?.Url ?? "",
-        membership.Keeper?.Hosts.Find(seen.OwnerId) is { } host ? clock.GetElapsedTime(0) - host.Since : null,
-        membership.Timing.FailoverBound, record is not null && IsOutOfReach(record));
+    SpmSilence SilenceOf(SpmRole role, LeaderView seen)
+    {
+        var record = membership.RecordOf(seen.OwnerId, seen.Generation);
+        var silent = clock.GetElapsedTime(0) - membership.Keeper?.Hosts.Find(seen.OwnerId)?.Since;
+        return new(record?.Name, record?.Url ?? "", silent, membership.Timing.FailoverBound, record is not null && IsOutOfReach(record))
+        {
+            MayBeDeposed = role.MayDepose,
+        };
+    }
 
     bool IsOutOfReach(HostRecord record) => record.BootId != Self.BootId && NodeAddress.IsForOwnHostOnly(record.Url);
 

@@ -72,7 +72,7 @@ sealed class NodeService : INodeService
     {
         var seen = node.SpmRole?.Leader;
         var record = seen is { OwnerId: > 0 } ? node.Membership.RecordOf(seen.OwnerId, seen.Generation) : null;
-        var (term, silence) = (node.SpmRole?.Term, node.Leader.Search.SilenceOf(seen));
+        var (term, silence) = (node.SpmRole?.Term, node.Leader.Search.SilenceOf(node.SpmRole));
         var margin = node.Membership.Keeper?.Deadline.Margin.TotalSeconds ?? double.NegativeInfinity;
         // R50: report the SPM's address only once it is verified, because clients send transfers straight to it.
         var spmUrl = record is not null && node.Clones?.Objection(record) is null ? record.Url : null;
@@ -92,7 +92,7 @@ sealed class NodeService : INodeService
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
-            Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed);
+            Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed, LeaderMayBeDeposed: silence?.MayBeDeposed ?? false);
     }
 
     public async Task<StatusReply> ReadStatusAsync()

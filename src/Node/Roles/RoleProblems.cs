@@ -24,6 +24,14 @@ sealed class RoleProblems(TimeProvider clock, ILogger log)
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
+    public bool Has(RoleProblem kind)
+    {
+        lock (gate)
+        {
+            return known.TryGetValue(kind, out var last) && Now < last.Until;
+        }
+    }
+
     /// <param name="problem">The warning; null clears it.</param>
     public void Set(RoleProblem kind, string? problem) => Put(kind, problem, TimeSpan.MaxValue);
 

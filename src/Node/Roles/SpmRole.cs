@@ -50,6 +50,9 @@ sealed partial class SpmRole(
     /// <summary>Why this host cannot campaign: the lease is unreadable, or another program holds a host id (R23). Null otherwise.</summary>
     public string? WhyNotElected { get; private set; }
 
+    /// <summary>R34, R36: quick takeover would replace the SPM on another host, and has not already failed to.</summary>
+    public bool MayDepose => watch.IsOpen && !problems.Has(RoleProblem.QuickTakeover) && !problems.Has(RoleProblem.Silence);
+
     /// <summary>R26: closed while this machine goes to sleep, and until it is awake.</summary>
     public SleepGate Sleep { get; init; } = new();
 

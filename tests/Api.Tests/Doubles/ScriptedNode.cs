@@ -27,6 +27,8 @@ sealed class ScriptedNode : INodeService
 
     public double? LeaderSilentSeconds { get; init; }
 
+    public bool LeaderMayBeDeposed { get; init; }
+
     public string Domain { get; init; } = "d";
 
     public AuthorityReply Trusted { get; set; } = new("-----", "p");
@@ -76,7 +78,7 @@ sealed class ScriptedNode : INodeService
 
     public StatusReply Status() => Says?.Invoke() ?? new(
         Domain, 1, "n", "following", 1, null, Margin, null, LeaderName, LeaderUrl, null, null, 1, 0, "none", 12.5, 0, 0, 0, [], [],
-        LeaderSilentSeconds: LeaderSilentSeconds);
+        LeaderSilentSeconds: LeaderSilentSeconds, LeaderMayBeDeposed: LeaderMayBeDeposed);
 
     public string? ActiveHere { get; set; }
 

@@ -104,6 +104,20 @@ public sealed class JoiningTakeoverTests
             problem.Contains($"'host{joiner.Id}' (host id {joiner.Id}) is still joining", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void The_message_about_a_silent_SPM_names_the_long_wait_only_where_quick_takeover_does_not_apply()
+    {
+        var world = Settled(Quick, 1, isBusy: false);
+        var followers = world.Hosts.Where(host => host != world.Leader).ToList();
+        var (asking, other) = (followers[0], followers[1]);
+        Assert.Equal("If it is dead, another host takes over within seconds.", Outlook());
+        _ = new Downgrade(world, other);
+        world.RunFor(Seconds(35));
+        Assert.Matches(@"another host takes over within 1\d\d s\.$", Outlook());
+
+        string Outlook() => Assert.IsType<Api.Client.LeaderRoute.There>(asking.Node!.Leader.Route()).Silence!.Outlook();
+    }
+
     private static bool IsSuspension(string problem) => problem.StartsWith("quick takeover is suspended", StringComparison.Ordinal);
 
     private static PoolWorld WithoutThirdHost()
