@@ -54,6 +54,15 @@ public sealed class NodeCallsTests
         Assert.Contains("If it is dead, another host takes over within seconds.", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task R32_a_probe_succeeds_only_where_a_node_listens()
+    {
+        await using var served = await ServedNode.StartAsync(new ScriptedNode());
+        Assert.True(await NodeSocket.AcceptsAsync(served.Url));
+        Assert.False(await NodeSocket.AcceptsAsync(Nowhere()));
+        Assert.False(await NodeSocket.AcceptsAsync(null));
+    }
+
     /// "no answer from http://…: Is the node running there?" named the node that had answered.
     [Fact]
     public async Task An_SPM_that_does_not_answer_is_named_with_the_time_until_the_next_one()

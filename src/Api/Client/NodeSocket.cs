@@ -15,6 +15,24 @@ static class NodeSocket
     /// </summary>
     public static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(20);
 
+    /// <summary>Whether a connection to a node's API address is accepted. Nothing is sent.</summary>
+    public static async Task<bool> AcceptsAsync(string? url)
+    {
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var node))
+        {
+            return false;
+        }
+        try
+        {
+            await using var connection = await ConnectAsync(new DnsEndPoint(node.IdnHost, node.Port), CancellationToken.None);
+            return true;
+        }
+        catch (Exception failed) when (failed is SocketException or IOException or TimeoutException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
     /// <exception cref="TimeoutException">Nothing answered within <see cref="AnswerLimit"/>.</exception>
     public static async ValueTask<Stream> ConnectAsync(EndPoint node, CancellationToken stop)
     {

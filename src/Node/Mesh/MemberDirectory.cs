@@ -56,6 +56,9 @@ sealed class MemberDirectory(
     public string DisplayName(int host) =>
         KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
+    /// <summary>A host's API address; null if its host record has not been read.</summary>
+    public string? UrlOf(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Url;
+
     public bool MayLead(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Maintenance == false;
 
     public Peer? Find(HostGeneration generation) =>

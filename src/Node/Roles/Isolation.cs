@@ -19,7 +19,7 @@ sealed class Isolation
     /// <summary>How long a preferred host waits after its isolation before it requests the role, in case the network fails again.</summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
-    TimeSpan? since, last, keptUntil, givenAt;
+    TimeSpan? since, last, keptUntil, givenAt, acceptedAt, confirmedAt;
     ulong? givenAway;
     NetworkView? seen;
 
@@ -33,12 +33,26 @@ sealed class Isolation
 
     public void Update(TimeSpan now, NetworkView? view)
     {
-        var isCutOff = view is { Others: >= 2 } && 2 * view.Reached < view.Others && view.MostReachedElsewhere > view.Reached;
+        var isCutOff = IsIsolated(view);
         (seen, since, last) = (view, isCutOff ? since ?? now : null, isCutOff ? now : last);
         keptUntil = IsStable(now) ? null : keptUntil;
-        Problem = now - since >= StepDownDelay
+        Problem = now - since >= StepDownDelay && !(now - acceptedAt < StepDownDelay)
             ? "this host reaches fewer than half of the other hosts over the network, and another host reaches more. Check this host's network cable, switch port, address and firewall. Until then the SPM role goes to another host if one takes it"
             : null;
+    }
+
+    /// <summary>Counts the hosts again by their API ports, because lost heartbeats may only mean that messaging is slow.</summary>
+    /// <param name="accepted">For each other host, whether it accepted a connection.</param>
+    public void RecordProbe(TimeSpan now, TimeSpan startedAt, bool[] accepted)
+    {
+        if (IsIsolated(new NetworkView(accepted.Length, accepted.Count(isAccepted => isAccepted), seen?.MostReachedElsewhere ?? 0)))
+        {
+            confirmedAt = startedAt;
+        }
+        else
+        {
+            (acceptedAt, confirmedAt) = (now, null);
+        }
     }
 
     /// <param name="epoch">The new epoch. If it directly follows the one that this host gave up, no other host took the role.</param>
@@ -50,7 +64,7 @@ sealed class Isolation
     }
 
     /// <returns>Why the SPM should step down; null if it should not.</returns>
-    public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil ? null
+    public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil || !(confirmedAt >= since) ? null
         : $"this host reaches {seen!.Reached} of {seen.Others} other hosts over the network, and another host reaches {seen.MostReachedElsewhere}";
 
     public void GiveAway(TimeSpan now, ulong epoch) => (givenAt, givenAway) = (now, epoch);
@@ -60,4 +74,7 @@ sealed class Isolation
 
     /// <summary>True if this host has not been isolated within <see cref="Recovery"/>.</summary>
     public bool IsStable(TimeSpan now) => !(now - last < Recovery);
+
+    static bool IsIsolated(NetworkView? view) =>
+        view is { Others: >= 2 } && 2 * view.Reached < view.Others && view.MostReachedElsewhere > view.Reached;
 }

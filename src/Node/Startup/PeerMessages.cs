@@ -26,6 +26,8 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public IReadOnlyDictionary<int, bool> Reaches => mesh.Reaches;
 
+    public Task<bool[]> ProbeAsync() => mesh.ProbeAsync();
+
     public Task RekeyAsync() => mesh.RekeyAsync();
 
     public string? TlsOf(int host, ulong generation) => mesh.TlsOf(new HostGeneration(host, generation));

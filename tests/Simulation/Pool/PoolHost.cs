@@ -98,6 +98,9 @@ internal sealed class PoolHost
     /// <summary>It does not reach everybody who lives on the LUN.</summary>
     public bool Misses { get; set; }
 
+    /// <summary>Its heartbeats come too late, although its network works.</summary>
+    public bool HasSlowMesh { get; set; }
+
     /// <summary>Volumes a killed process left served: its map entries must keep them until its next life has looked.</summary>
     public IReadOnlyList<string> LeftServed { get; private set; } = [];
 

@@ -24,6 +24,20 @@ internal sealed class SimSight : INetworkView
 
     public NetworkView? Now { get; private set; }
 
+    private List<HostView> Living =>
+        [.. (membership.Keeper?.Hosts.Snapshot() ?? []).Where(there => there.Id != host.Id && there.State == HostState.Live)];
+
+    public async Task<bool[]> ProbeAsync()
+    {
+        bool[] accepted = [.. Living.Select(there => world.Hosts[there.Id - 1].IsUp && world.Network.Answers(host.Id, there.Id))];
+        if (accepted.Contains(false))
+        {
+            await Coordination.Pause.ForAsync(Api.Client.NodeSocket.AnswerLimit, clock, CancellationToken.None);
+        }
+
+        return accepted;
+    }
+
     /// <summary>A host is missed a few seconds after its last answer, and back a few seconds after the first.</summary>
     private void Look()
     {
@@ -31,7 +45,8 @@ internal sealed class SimSight : INetworkView
         foreach (var other in world.Hosts.Where(other => other != host))
         {
             var link = links[other.Id - 1];
-            var answers = other.IsUp && !other.IsFrozen && world.Network.Answers(host.Id, other.Id);
+            var answers = other.IsUp && !other.IsFrozen && world.Network.Answers(host.Id, other.Id)
+                && !host.HasSlowMesh && !other.HasSlowMesh;
             if (answers != link.Answers)
             {
                 (link.Answers, link.ChangesAt) = (answers, now + TimeSpan.FromMilliseconds(answers ? world.Choice.Pick(5000, "back after") : 3000 + world.Choice.Pick(1500, "missed after")));
@@ -40,7 +55,7 @@ internal sealed class SimSight : INetworkView
             link.IsReached = now >= link.ChangesAt ? answers : link.IsReached;
         }
 
-        var living = (membership.Keeper?.Hosts.Snapshot() ?? []).Where(there => there.Id != host.Id && there.State == HostState.Live).ToList();
+        var living = Living;
         var reached = living.Count(there => links[there.Id - 1].IsReached);
         host.Misses = reached < living.Count;
         if (!host.Path.IsDown)

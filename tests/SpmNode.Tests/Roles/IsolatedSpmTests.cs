@@ -77,5 +77,7 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
     sealed class Sight : INetworkView
     {
         public NetworkView? Now { get; set; }
+
+        public Task<bool[]> ProbeAsync() => Task.FromResult<bool[]>([false, false]);
     }
 }

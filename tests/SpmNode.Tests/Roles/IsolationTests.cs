@@ -103,11 +103,36 @@ public sealed class IsolationTests
         Assert.True(isolation.IsStable(now));
     }
 
+    [Fact]
+    public void An_SPM_steps_down_only_after_a_probe_of_this_isolation_has_failed()
+    {
+        Look(alone, 1);
+        Look(whole, 1);
+        isolation.Update(now += TimeSpan.FromSeconds(1), alone);
+        isolation.Update(now += TimeSpan.FromMinutes(1), alone);
+        Assert.Null(isolation.WhyStepDown(now));
+        Look(alone, 1);
+        Assert.NotNull(isolation.WhyStepDown(now));
+    }
+
+    [Fact]
+    public void One_failed_probe_among_successful_ones_moves_nothing()
+    {
+        Look(alone, 4);
+        isolation.RecordProbe(now, now, [true, true, false, false]);
+        Look(alone, 4);
+        Assert.Null(isolation.WhyStepDown(now));
+    }
+
     void Look(NetworkView? sight, int seconds)
     {
         for (var second = 0; second < seconds; second++)
         {
             isolation.Update(now += TimeSpan.FromSeconds(1), sight);
+            if (isolation.IsCutOff)
+            {
+                isolation.RecordProbe(now, now, [.. Enumerable.Range(0, sight!.Others).Select(other => other < sight.Reached)]);
+            }
         }
     }
 }
