@@ -6,12 +6,8 @@ namespace OvirtSpm.Node.Mesh;
 /// <summary>
 /// Downs an unreachable member only when the LUN shows that its generation has ended. A network partition alone downs no member.
 /// </summary>
-sealed class LeaseDowning : IDowningProvider
+sealed class LeaseDowning(ActorSystem system, Akka.Cluster.Cluster cluster) : IDowningProvider
 {
-    readonly ActorSystem system;
-
-    public LeaseDowning(ActorSystem system, Akka.Cluster.Cluster cluster) => (this.system, _) = (system, cluster);
-
     public TimeSpan DownRemovalMargin => TimeSpan.Zero;
 
     public Props DowningActorProps
@@ -19,7 +15,7 @@ sealed class LeaseDowning : IDowningProvider
         get
         {
             var directory = system.Settings.Setup.Get<MeshSetup>().Value.Directory;
-            return Props.Create(() => new Watcher(directory));
+            return Props.Create(() => new Watcher(directory, cluster));
         }
     }
 
@@ -27,9 +23,8 @@ sealed class LeaseDowning : IDowningProvider
     {
         static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
 
-        public Watcher(IMeshDirectory directory)
+        public Watcher(IMeshDirectory directory, Akka.Cluster.Cluster cluster)
         {
-            var cluster = Akka.Cluster.Cluster.Get(Context.System);
             Receive<Tick>(_ =>
             {
                 foreach (var member in cluster.State.Unreachable)

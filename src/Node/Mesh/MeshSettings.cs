@@ -35,6 +35,10 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
         akka.coordinated-shutdown.run-by-actor-system-terminate = off
         akka.scheduler.tick-duration = 100 ms
+        akka.actor.default-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
+        akka.actor.internal-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
+        akka.remote.default-remote-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
+        akka.remote.backoff-remote-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
         akka.actor.provider = cluster
         akka.actor.serialization-settings.allow-unregistered-types = false
         akka.actor.serializers.json = "{{typeof(NoForeignTypes).FullName}}, {{assembly}}"
