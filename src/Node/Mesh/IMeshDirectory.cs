@@ -21,6 +21,9 @@ interface IMeshDirectory
     /// <summary>The other live hosts that have published a messaging address.</summary>
     IReadOnlyList<Peer> Others { get; }
 
+    /// <summary>The other hosts that may be alive, and last reported reaching enough hosts for <see cref="MeshStep.LargeMesh"/>.</summary>
+    IReadOnlyList<Peer> InLargeMesh => [];
+
     /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
     bool IsOver(HostGeneration generation);
 

@@ -45,6 +45,15 @@ sealed class MemberDirectory(
             .Select(host => Find(new HostGeneration(host.Id, host.Generation))).OfType<Peer>(),
     ];
 
+    public IReadOnlyList<Peer> InLargeMesh =>
+    [
+        // A node that has just started has seen no renewals, so the state of the others is unknown.
+        .. (membership.Keeper?.Hosts.Snapshot() ?? [])
+            .Where(host => host.Id != membership.Identity.HostId && host.State is HostState.Live or HostState.Unknown)
+            .Select(host => new HostGeneration(host.Id, host.Generation))
+            .Where(host => RecordOf(host)?.Reached >= MeshStep.LargeMesh - 1).Select(Find).OfType<Peer>(),
+    ];
+
     /// <summary>Whether this host supports TLS, and whether it requires TLS from other machines.</summary>
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
 

@@ -41,7 +41,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         }
         if (system is not { } now)
         {
-            return Now >= nextBegin && Begin(self, node);
+            return Now >= nextBegin && await BeginAsync(self, node);
         }
         switch (MeshStep.Next(Observe(now, self)))
         {
@@ -49,14 +49,14 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
                 hasFounded = true;
                 now.Found();
                 break;
-            case MeshStep.Join(var spm):
-                (asked, hasFounded) = (spm, false);
-                now.Join(spm);
+            case MeshStep.Join(var member):
+                (asked, hasFounded) = (member, false);
+                now.Join(member);
                 break;
             case MeshStep.Restart(var why):
                 log.Info($"host messaging is restarting: {why}");
                 await EndAsync(now);
-                return Now >= nextBegin && Begin(self, node);
+                return Now >= nextBegin && await BeginAsync(self, node);
             case MeshStep.Stay when now.Place == MeshPlace.Inside && strayedSince is null && Now - began > LongestPause:
                 pause = TimeSpan.Zero;
                 break;
@@ -73,26 +73,34 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     {
         var (place, spm) = (now.Place, directory.Spm);
         var peer = spm is { } there && there != self ? directory.Find(there) : null;
-        var isStray = place == MeshPlace.Inside && peer is not null && !now.Members.Contains(peer.HostGeneration);
-        strayedSince = isStray ? strayedSince ?? Now : null;
-        return new MeshState(self, spm, peer, place, asked, hasFounded, Now - strayedSince);
+        var members = now.Members;
+        var isStray = place == MeshPlace.Inside && peer is not null && !members.Contains(peer.HostGeneration);
+        var leadsOutside = place == MeshPlace.Outside && spm == self;
+        strayedSince = isStray || leadsOutside ? strayedSince ?? Now : null;
+        return new MeshState(self, spm, peer, place, asked, hasFounded, Now - strayedSince)
+        {
+            Members = members.Count, InLargeMesh = leadsOutside ? directory.InLargeMesh : [],
+        };
     }
 
     /// <exception cref="IOException">No port could be bound. A later step retries.</exception>
-    bool Begin(HostGeneration self, INodeService node)
+    async Task<bool> BeginAsync(HostGeneration self, INodeService node)
     {
         (began, pause) = (Now, pause == TimeSpan.Zero ? FirstPause : TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, LongestPause.Ticks)));
         nextBegin = began + pause;
         try
         {
-            system = MeshSystem.Start(settings with { Port = port }, self, key, directory, node, log);
+            // The start blocks for long on a busy host, so it must not occupy a thread that lease renewals need.
+            system = await Task.Factory.StartNew(
+                () => MeshSystem.Start(settings with { Port = port }, self, key, directory, node, log),
+                CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
         catch (IOException taken) when (port != 0)
         {
             // Other hosts read the port from the LUN, so any port works unless a firewall blocks it.
             log.Warn($"host messaging cannot bind port {port}: {taken.Message.TrimEnd('.')}. The kernel chooses another one.");
             port = 0;
-            return Begin(self, node);
+            return await BeginAsync(self, node);
         }
         if (port != system.Port)
         {

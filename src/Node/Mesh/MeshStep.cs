@@ -3,7 +3,8 @@ namespace OvirtSpm.Node.Mesh;
 /// <summary>Decides this host's next action to join or stay in the mesh. It has no side effects.</summary>
 /// <remarks>
 /// The mesh is the Akka.Cluster membership. Only the owner of the exclusive SPM lease founds one, and all other hosts join the SPM's.
-/// Membership grants no authority; only the lease on the LUN does.
+/// Because they must restart to do that, a new SPM that is outside a large mesh first tries to join it. Membership grants no authority;
+/// only the lease on the LUN does.
 /// </remarks>
 abstract record MeshStep
 {
@@ -12,11 +13,20 @@ abstract record MeshStep
     /// </summary>
     public static readonly TimeSpan StrayTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>From this many members on, a restart of all costs more than waiting for the SPM to join them.</summary>
+    public const int LargeMesh = 5;
+
+    /// <summary>How long a large mesh and an SPM outside it wait for each other. It ends before hosts are reported as unreachable.</summary>
+    public static readonly TimeSpan LargeMeshTimeout = TimeSpan.FromSeconds(45);
+
+    /// <summary>How long the SPM asks one member of a large mesh, which may have died, before it asks the next.</summary>
+    static readonly TimeSpan MemberTimeout = LargeMeshTimeout / 3;
+
     public sealed record Stay : MeshStep;
 
     public sealed record Found : MeshStep;
 
-    public sealed record Join(Peer Spm) : MeshStep;
+    public sealed record Join(Peer Member) : MeshStep;
 
     /// <summary>Restart the actor system, because Akka lets a system join a cluster only once.</summary>
     public sealed record Restart(string Why) : MeshStep;
@@ -27,13 +37,26 @@ abstract record MeshStep
     {
         { Place: MeshPlace.Removed } => new Restart("the other hosts removed this host from their member list"),
         { Spm: null } => stay,
-        { Place: MeshPlace.Inside, StrayedFor: { } strayed } when strayed >= StrayTimeout => new Restart("the SPM is in another mesh"),
+        { Place: MeshPlace.Inside } when state.StrayedFor >= TimeoutOf(state) => new Restart("the SPM is in another mesh"),
         { Place: MeshPlace.Inside } => stay,
-        { Spm: { } spm, Self: var self } when spm == self => state.HasFounded ? stay : new Found(),
+        { Spm: { } spm, Self: var self } when spm == self => state.HasFounded ? stay : JoinOrFound(state),
         // Akka retries a join by itself. Request a new one only if the SPM's endpoint has changed.
         { SpmPeer: { } peer } when state.Asked != peer => new Join(peer),
         _ => stay,
     };
+
+    static TimeSpan TimeoutOf(MeshState state) => state.Members >= LargeMesh ? LargeMeshTimeout : StrayTimeout;
+
+    static MeshStep JoinOrFound(MeshState state)
+    {
+        var waited = state.StrayedFor ?? TimeSpan.Zero;
+        if (state.InLargeMesh is [] || waited >= LargeMeshTimeout)
+        {
+            return new Found();
+        }
+        var member = state.InLargeMesh[(int)(waited / MemberTimeout) % state.InLargeMesh.Count];
+        return member == state.Asked ? stay : new Join(member);
+    }
 }
 
 enum MeshPlace
@@ -52,7 +75,15 @@ enum MeshPlace
 /// <param name="Asked">The peer that this host last tried to join.</param>
 /// <param name="HasFounded">This host has already requested to found a mesh.</param>
 /// <param name="StrayedFor">
-/// How long the SPM has been missing from this host's mesh despite having a messaging address; null if it is not.
+/// How long the SPM has been missing from this host's mesh despite having a messaging address, or how long this host has been SPM outside
+/// any mesh; null otherwise.
 /// </param>
 sealed record MeshState(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
-    TimeSpan? StrayedFor);
+    TimeSpan? StrayedFor)
+{
+    /// <summary>The size of this host's mesh.</summary>
+    public int Members { get; init; }
+
+    /// <inheritdoc cref="IMeshDirectory.InLargeMesh"/>
+    public IReadOnlyList<Peer> InLargeMesh { get; init; } = [];
+}

@@ -110,8 +110,8 @@ sealed class MeshSystem : IAsyncDisposable
 
     public void Found() => cluster.Join(cluster.SelfAddress);
 
-    /// <summary>Starts joining the SPM's mesh. Akka retries until it succeeds.</summary>
-    public void Join(Peer spm) => cluster.JoinSeedNodes([AddressOf(spm)]);
+    /// <summary>Starts joining a member's mesh. Akka retries until it succeeds.</summary>
+    public void Join(Peer member) => cluster.JoinSeedNodes([AddressOf(member)]);
 
     /// <summary>
     /// True if the peer is a reachable member. Without this check, every request through a firewall that drops packets would time out.

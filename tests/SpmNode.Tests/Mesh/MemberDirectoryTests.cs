@@ -29,6 +29,18 @@ public class MemberDirectoryTests
     }
 
     [Fact]
+    public async Task A_node_that_has_just_joined_finds_the_members_of_a_large_mesh()
+    {
+        var lun = await TestDomain.LunAsync();
+        var (inside, alone) = (await JoinAsync(lun, 2), await JoinAsync(lun, 3));
+        await inside.Directory.PublishAsync(key, "127.0.0.1", 8402, reached: MeshStep.LargeMesh - 1);
+        await alone.Directory.PublishAsync(key, "127.0.0.1", 8403, reached: 0);
+        var reader = await JoinAsync(lun, 1);
+        await reader.Directory.RefreshAsync();
+        Assert.Equal(8402, Assert.Single(reader.Directory.InLargeMesh).Port);
+    }
+
+    [Fact]
     public async Task Another_machines_loopback_address_leads_nowhere()
     {
         var lun = await TestDomain.LunAsync();

@@ -22,6 +22,20 @@ public sealed class MeshNodeTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_new_SPM_joins_a_large_mesh_and_no_member_restarts()
+    {
+        var hosts = AddHosts(MeshStep.LargeMesh);
+        world.Spm = hosts[0].Self;
+        await world.UntilAsync(() => hosts.All(host => host.IsWith(hosts)));
+        var systems = hosts.Select(host => host.Node.System).ToList();
+
+        var successor = world.Add(new ScriptedNode());
+        world.Spm = successor.Self;
+        await world.UntilAsync(() => successor.IsWith(hosts));
+        Assert.Equal(systems, hosts.Select(host => host.Node.System));
+    }
+
+    [Fact]
     [Trait("suite", "local")]
     public async Task Hosts_with_IPv6_addresses_ask_each_other()
     {

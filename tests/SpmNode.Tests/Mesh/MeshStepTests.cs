@@ -38,6 +38,25 @@ public class MeshStepTests
         Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayTimeout }));
     }
 
+    [Fact]
+    public void An_SPM_outside_a_large_mesh_asks_its_members_in_turn_before_it_founds_another()
+    {
+        var third = new Peer(new HostGeneration(3, 1), "10.0.0.3", 8400);
+        var leading = outside with { Spm = self, InLargeMesh = [other, third], StrayedFor = TimeSpan.Zero };
+        Assert.Equal(new MeshStep.Join(other), MeshStep.Next(leading));
+        Assert.IsType<MeshStep.Stay>(MeshStep.Next(leading with { Asked = other, StrayedFor = TimeSpan.FromSeconds(14) }));
+        Assert.Equal(new MeshStep.Join(third), MeshStep.Next(leading with { Asked = other, StrayedFor = TimeSpan.FromSeconds(15) }));
+        Assert.IsType<MeshStep.Found>(MeshStep.Next(leading with { StrayedFor = MeshStep.LargeMeshTimeout }));
+    }
+
+    [Fact]
+    public void A_large_mesh_restarts_only_when_its_SPM_has_stopped_trying_to_join()
+    {
+        var inside = outside with { Place = MeshPlace.Inside, Spm = other.HostGeneration, SpmPeer = other, Members = MeshStep.LargeMesh };
+        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { StrayedFor = MeshStep.LargeMeshTimeout - TimeSpan.FromSeconds(1) }));
+        Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { StrayedFor = MeshStep.LargeMeshTimeout }));
+    }
+
     /// Random leases, deaths and cut links, one host after the other: never two founders under one lease, and one mesh when all of it is over.
     [Fact]
     public void After_the_last_change_there_is_one_mesh() => Assert.All(Enumerable.Range(0, 300), seed =>

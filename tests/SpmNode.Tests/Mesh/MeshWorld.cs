@@ -88,6 +88,12 @@ sealed class MeshHost : IMeshDirectory
 
     public IReadOnlyList<Peer> Others => [.. world.Hosts.Where(host => host != this).Select(host => host.Peer).OfType<Peer>()];
 
+    public IReadOnlyList<Peer> InLargeMesh =>
+    [
+        .. world.Hosts.Where(host => host != this && host.Node.System?.Members.Count >= MeshStep.LargeMesh)
+            .Select(host => host.Peer).OfType<Peer>(),
+    ];
+
     public Peer? Peer => Node.System is { } system && system.HostGeneration == Self
         ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
 
