@@ -23,6 +23,10 @@ static class MemberConnection
         ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen, asked.InitialRequestMessage.RequestUri, asked.DnsEndPoint, stop),
     };
 
+    internal static string WhyNoKey(IMembers members, DnsEndPoint host) => members.IsRejoining(host.Host, host.Port)
+        ? "that host is still joining the pool"
+        : "that host has no key on the LUN: it is still joining, or runs a build from before 1.0.0, which needs --insecure-listen";
+
     static bool IsExpectedHost(IMembers members, DnsEndPoint host, X509Certificate2? certificate)
     {
         var isExpected = certificate is not null && members.IsAt(host.Host, host.Port, certificate);
@@ -49,9 +53,7 @@ static class MemberConnection
         var isTls = members.SpeaksTls(host.Host, host.Port);
         if (!isTls && !mayBePlain && !NodeAddress.IsForOwnHostOnly($"http://{NodeAddress.Bracketed(host.Host)}"))
         {
-            throw new IOException(members.IsRejoining(host.Host, host.Port)
-                ? "that host is still joining the pool"
-                : "that host has no key on the LUN (as with an older version), and plain HTTP requires --insecure-listen");
+            throw new IOException(WhyNoKey(members, host));
         }
         var stream = await NodeSocket.ConnectAsync(host, stop);
         EnableKeepAlive(((NetworkStream)stream).Socket);

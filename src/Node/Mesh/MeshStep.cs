@@ -16,7 +16,7 @@ abstract record MeshStep
     /// <summary>From this many members on, a restart of all costs more than waiting for the SPM to join them.</summary>
     public const int LargeMesh = 5;
 
-    /// <summary>How long a large mesh and an SPM outside it wait for each other. It ends before hosts are reported as unreachable.</summary>
+    /// <summary>How long a large mesh and an SPM outside it wait for each other. Hosts count as unreachable only later.</summary>
     public static readonly TimeSpan LargeMeshTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>How long the SPM asks one member of a large mesh, which may have died, before it asks the next.</summary>

@@ -3,6 +3,7 @@ using System.Net.NetworkInformation;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
@@ -75,7 +76,8 @@ sealed class AttachPlan(
         Derive(options, choice, host, LocalDomain.Is(kind.Name));
         if (found is not null && !LocalDomain.Is(found.Kind) && options.Listen == host.Home.Options.Listen)
         {
-            await RefuseOlderHostsAsync(address);
+            using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
+            await RefuseOlderHostsAsync(area);
         }
         return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog)
         {
@@ -188,12 +190,13 @@ sealed class AttachPlan(
     /// <summary>
     /// Hosts of earlier releases do not name the domain when they connect, so a gateway would pass them to the wrong node.
     /// </summary>
-    static async Task RefuseOlderHostsAsync(DomainAddress address)
+    internal static async Task RefuseOlderHostsAsync(IControlArea area)
     {
-        using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
+        // A node that has just joined has marked its host id (R36), but has no member record yet.
+        var marked = (await HostWatch.HeldAsync(area)).Where(held => held.IsReadable && held.Lease!.IsMarked).Select(held => held.HostId);
         var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
         var older = (await SetupPlan.JoinedNodesAsync(area))
-            .Where(one => members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
+            .Where(one => !marked.Contains(one.Host) && members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
         if (string.Join(", ", older.Select(one => $"'{one.Name}'")) is [_, ..] names)
         {
             throw Refusal.Conflict($"an earlier release runs in this domain on {names}, and cannot reach a node through a gateway. "

@@ -5,7 +5,7 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Simulation.Pool;
 
-/// <summary>A host restarts with a build that spares nothing. C16: no other host deposes an SPM while that build holds the host id.</summary>
+/// <summary>A host restarts with a build that spares nothing. C16: no SPM is deposed while that build holds the host id.</summary>
 /// <remarks>The build counts only if it joined before the deposing host's last poll. R36 promises nothing about a later join.</remarks>
 internal sealed class Downgrade
 {

@@ -6,7 +6,7 @@ namespace OvirtSpm.Simulation.Pool;
 /// <summary>R36: the SPM dies while another host joins, at the default timeouts.</summary>
 public sealed class JoiningTakeoverTests
 {
-    /// <summary>How the node comes to join, and the seconds from its start to the SPM's death. A join after a reboot takes 50.5 s.</summary>
+    /// <summary>How the node comes to join, and the seconds from its start to the SPM's death. A join takes up to 50.5 s.</summary>
     public static TheoryData<string, double> Joins =>
     [
         ("first", 1), ("stopped", 16.5), ("crashed", 0), ("rebooted", 29),

@@ -8,5 +8,5 @@ internal sealed class LostNotices : IPeerNotices
 {
     public Task<HandOverNoticeReply> NotifyAsync(string url, HandOverNotice notice) => throw Refusal.Unavailable("the notice was lost");
 
-    public Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request) => throw Refusal.Unavailable("the request was lost");
+    public Task<HandOverReply> AskForHandOverAsync(string url, HandOverRequest request) => throw Refusal.Unavailable("it was lost");
 }
