@@ -124,8 +124,8 @@ sealed record LiveHost(
                 await PauseAsync(RetryDelay);
                 if (polls == 10)
                 {
-                    throw Refusal.Conflict($"host '{host.Name}' runs a version that does not support operations on running guests. "
-                        + "Upgrade it, or stop its node; nothing was changed.");
+                    throw Refusal.Conflict($"host '{host.Name}' is still starting, or runs a version that does not support operations on "
+                        + "running guests. Try again, upgrade it, or stop its node; nothing was changed.");
                 }
             }
         }
