@@ -35,8 +35,7 @@ static class BenchDomain
     public static async Task<NodeProcess> LeadAsync(RunDirectory run, ChildProcesses children, string domain, string? name, CancellationToken stop)
     {
         var node = await NodeProcess.StartAsync(children, run, domain, hostId: 1, stop, name);
-        await WaitForLeaderAsync(node, stop);
-        return node;
+        return await WaitForLeaderAsync([node], stop);
     }
 
     /// <returns>The socket of a new raw volume.</returns>
@@ -46,19 +45,25 @@ static class BenchDomain
         return (await node.Api.ActivateAsync(volume.Volume, readOnly: false).WaitAsync(stop)).Socket;
     }
 
-    static async Task WaitForLeaderAsync(NodeProcess node, CancellationToken stop)
+    /// <summary>Waits until one of the nodes is SPM, and all of them know it.</summary>
+    /// <returns>The SPM.</returns>
+    public static async Task<NodeProcess> WaitForLeaderAsync(IReadOnlyList<NodeProcess> nodes, CancellationToken stop)
     {
-        var cluster = new ClusterWatch([node]);
+        var cluster = new ClusterWatch(nodes);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var watch = cluster.RunAsync(watching.Token);
         try
         {
-            await cluster.WaitForAsync("leader", seen => seen.Leader is not null, TimeSpan.FromSeconds(60), stop);
+            await cluster.WaitForAsync("leader", IsSettled, TimeSpan.FromSeconds(60), stop);
+            return cluster.Leader ?? throw Refusal.Unavailable("the SPM gave up its role right after its election.");
         }
         finally
         {
             await watching.CancelAsync();
             await watch;
         }
+
+        bool IsSettled(ClusterWatch seen) =>
+            seen.Leader is { } leader && nodes.All(node => node == leader || seen.StatusOf(node)?.LeaderId == leader.HostId);
     }
 }

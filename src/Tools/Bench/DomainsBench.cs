@@ -1,15 +1,7 @@
-using System.Diagnostics;
 using System.Text.Json;
-using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.LvmMetadata.Edit;
-using OvirtSpm.LvmMetadata.Model;
-using OvirtSpm.Node.Offline;
-using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Kernel;
-using OvirtSpm.Storage.Block.Offline;
-using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Tools.Bench;
 
@@ -34,11 +26,7 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
         }
         await Task.Delay(PoolBench.Rest, stop);
         var pool = $"{count} domains, {count * VolumesEach} volumes";
-        List<double> lists = [];
-        while (lists.Count < ListRounds)
-        {
-            lists.Add(await TimeAsync(() => ListAsync(settings.Parent!.FullName, count * VolumesEach)));
-        }
+        var lists = await Timing.MillisecondsAsync(ListRounds, () => ListAsync(settings.Parent!.FullName, count * VolumesEach));
         var activations = await ActivateAsync(nodes[..2]);
         Array.ForEach(nodes, node => node.Process.Kill());
         return
@@ -47,13 +35,6 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
             new(pool, "spm volume list", Math.Round(Percentile.Of(lists, 0.5)!.Value), "ms"),
             new(pool, "one activation", activations[1], "ms"), new("an empty domain", "one activation", activations[0], "ms"),
         ];
-    }
-
-    static async Task<double> TimeAsync(Func<Task> work)
-    {
-        var began = Stopwatch.GetTimestamp();
-        await work();
-        return Stopwatch.GetElapsedTime(began).TotalMilliseconds;
     }
 
     async Task ListAsync(string settings, int volumes)
@@ -75,30 +56,23 @@ sealed class DomainsBench(RunDirectory run, ChildProcesses children, Cancellatio
         {
             foreach (var (node, own) in nodes.Zip(times))
             {
-                own.Add(await TimeAsync(() => node.Api.ActivateAsync("db", readOnly: false).WaitAsync(stop)));
+                own.Add(await Timing.MillisecondsAsync(() => node.Api.ActivateAsync("db", readOnly: false).WaitAsync(stop)));
                 await node.Api.DeactivateAsync("db").WaitAsync(stop);
             }
         }
         return Array.ConvertAll(times, own => Math.Round(Percentile.Of(own, 0.5)!.Value, 2));
     }
 
-    /// <summary>Creates the raw volumes in a single commit and without leases; creating them one by one would take 15 minutes.</summary>
     async Task<string> CreateAsync(string name, int volumes)
     {
         var path = await BenchDomain.CreateAsync(run, children, $"{name}.lun", 400L << 30, BenchDomain.DefaultTimeout, stop);
         using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(path, readOnly: false));
-        var (draft, slots, now) = (new VolumeGroupDraft(domain.Group), new SlotStore(domain.Slots, domain.Uuid), DateTimeOffset.UtcNow);
-        for (var slot = 1; slot <= volumes; slot++)
+        var pool = new OfflineVolumes(domain);
+        for (var number = 1; number <= volumes; number++)
         {
-            var volume = new VolumeSpec(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Raw, domain.Group.ExtentSizeBytes, $"vm{slot}", true);
-            var id = LvmUuid.FromRandomBytes(RandomIdentity.Bytes(ThisHost.Choice, LvmUuid.Length));
-            draft.CreateLinear(volume.Name, id, 1, VolumeTags.Finished(volume.Image, Guid.Empty, slot).ToTags(), now, "bench");
-            await slots.WriteAsync(slot, volume.Uuid, volume.Slot(domain.Uuid, now));
+            pool.Create(new(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Raw, domain.Group.ExtentSizeBytes, $"vm{number}", true));
         }
-        var filled = draft.Build(domain.Group.Seqno + 1, domain.Group.Epoch ?? 0, now, "bench", "bench");
-        // The restore would take the new volumes for deleted ones that return.
-        var ports = CommandPorts.Offline() with { Report = _ => { } };
-        await OfflineRestore.RunAsync(domain.Lun, ports, filled, acceptsLoss: true, wait: false, stop);
+        await pool.CommitAsync(stop);
         return path;
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Block.Domain;
@@ -100,13 +99,7 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
 
     async Task TimeAsync(string pool, string what, Func<Task> work)
     {
-        List<double> milliseconds = [];
-        while (milliseconds.Count < Rounds)
-        {
-            var began = Stopwatch.GetTimestamp();
-            await work();
-            milliseconds.Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
-        }
+        var milliseconds = await Timing.MillisecondsAsync(Rounds, work);
         figures.Add(new(pool, what, Math.Round(Percentile.Of(milliseconds, 0.5)!.Value), "ms"));
     }
 

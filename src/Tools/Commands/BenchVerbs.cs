@@ -7,10 +7,10 @@ namespace OvirtSpm.Tools.Commands;
 static class BenchVerbs
 {
     public static Command Create() => new("bench",
-        "Benchmark disks, extends, failover, images, leases, snapshots, transfers, messages and large pools")
+        "Benchmark disks, extends, failover, images, leases, snapshots, transfers, messages, large pools and a whole site")
     {
         DiskBenchVerb.Create(), Extend(), FailoverBenchVerb.Create(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(),
-        MessagesBenchVerb.Create(), PoolBenchVerb.Create(), TransferBenchVerb.Create(),
+        MessagesBenchVerb.Create(), PoolBenchVerb.Create(), SiteBenchVerb.Create(), TransferBenchVerb.Create(),
     };
 
     static Command Live()

@@ -21,6 +21,7 @@ static class Leftovers
                 {
                     report($"killed process {pid}, left by an earlier run in {directory}");
                 }
+                Mounts.Remove(Path.Combine(directory, RunDirectory.MountPoint));
                 OwnDirectory.RemoveTree(directory);
                 report($"removed {directory}, left by an earlier run");
             }

@@ -12,6 +12,9 @@ sealed class RunDirectory : IDisposable
     public const string Prefix = "spm-demo-";
     public const string OwnerFile = "owner";
 
+    /// <summary>Where a run mounts its storage, if it does.</summary>
+    public const string MountPoint = "san";
+
     /// <summary>The environment variable that identifies a child's run.</summary>
     public const string Marker = "SPM_DEMO_RUN";
 
