@@ -93,8 +93,8 @@ sealed class SiteBench(SitePlan plan, SitePool pool, FuseLuns storage, LunTraffi
     {
         progress($"an idle host, for {plan.Idle.TotalSeconds:0} s");
         var before = traffic.Of(node);
-        await Task.Delay(plan.Idle, stop);
-        Add("storage requests of an idle host", (traffic.Of(node).Requests - before.Requests) / plan.Idle.TotalSeconds, "per second");
+        var seconds = await MillisecondsAsync(() => Task.Delay(plan.Idle, stop)) / 1000;
+        Add("storage requests of an idle host", (traffic.Of(node).Requests - before.Requests) / seconds, "per second");
     }
 
     async Task MeasureExtendsAsync(GrowingDisk[] writers)
