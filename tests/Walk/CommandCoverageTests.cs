@@ -17,7 +17,7 @@ public sealed class CommandCoverageTests
         ["creates a pool of its own"] =
         [
             "demo", "bench disk", "bench live", "bench pool", "bench extend", "bench image", "bench lease", "bench failover",
-            "bench messages", "bench transfer",
+            "bench messages", "bench site", "bench transfer",
         ],
         ["runs when the walk sets up its hosts"] = ["domain create", "node", "gateway"],
         ["changes systemd's and lvm2's settings, which the hosts share"] = ["init", "join", "host setup", "domain attach", "domain detach"],

@@ -7,6 +7,7 @@ sealed class Generator
 
     static readonly string[] essential = ["create", "start-guest", "stop-guest", Reductions];
     static readonly string[] spmFailures = ["kill-node", "freeze-node", "fail-storage", "hang-storage", "power-off"];
+    static readonly int[] latencies = [0, 0, 0, 0, 0, 2, 5, 10];
 
     readonly Random random;
     readonly List<Operation> enabled;
@@ -14,7 +15,10 @@ sealed class Generator
     public Generator(int seed, Selection selection, string program)
     {
         // Consecutive seeds would otherwise give correlated subsets.
-        random = new Random(BitConverter.ToInt32(System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed))));
+        var hash = System.Security.Cryptography.SHA256.HashData(BitConverter.GetBytes(seed));
+        random = new Random(BitConverter.ToInt32(hash));
+        // The latency comes from another byte, so that it has no influence on the seed's operations.
+        var latency = latencies[hash[sizeof(int)] % latencies.Length];
         var (kind, takeover, messages) = (random.Pick(["block", "file"]), random.Pick(["proven", "quick"]), random.Pick(["akka", "http"]));
         // The failures of a layout are not drawn, so that a seed selects the same subset in each layout.
         var special = Operation.All.Where(operation => operation.Needs != Platform.Plain).Select(operation => operation.Name).ToList();
@@ -39,7 +43,10 @@ sealed class Generator
         enabled = [.. Operation.All.Where(operation => names.Contains(operation.Name) && operation.IsSupportedBy(program))];
         Layout = new Layout(selection.SpareKind ?? kind, selection.Takeover ?? takeover, selection.Messages ?? messages,
             names.Contains(Discards), names.Contains(LongOutages), int.IsOddInteger(seed), selection.FailsSpm,
-            names.Contains(IoThreads), names.Contains(Reductions), selection.Platform);
+            names.Contains(IoThreads), names.Contains(Reductions), selection.Platform)
+        {
+            LatencyMilliseconds = selection.LatencyMilliseconds ?? latency,
+        };
     }
 
     public static IEnumerable<string> Names =>

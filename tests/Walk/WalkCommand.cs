@@ -19,6 +19,9 @@ static class WalkCommand
     static readonly Option<string> takeover = Choice("--takeover", "the takeover mode of the domains on LUNs", "quick", "proven");
     static readonly Option<string> spare = Choice("--second-domain", "the kind of the second domain", "block", "file");
     static readonly Option<string> messages = Choice("--messages", "the transport between the hosts", "akka", "http");
+    static readonly Option<int?> latency = new("--latency")
+        { Description = "milliseconds that each request to a LUN takes; by default the seed selects them" };
+    static readonly Option<bool> site = new("--site") { Description = "instead of random steps, run those of a site with ten hosts" };
     static readonly Option<string[]> layout = new Option<string[]>("--layout")
         { Description = "run on device-mapper, on NFS, under libvirt, or on several of them", AllowMultipleArgumentsPerToken = true }
         .AcceptOnlyFromAmong("mapped", "nfs", "libvirt");
@@ -31,12 +34,23 @@ static class WalkCommand
     public static int Run(string[] arguments)
     {
         var command = new RootCommand("Run random operations and failures on three hosts, and check the pool after each step.")
-            { seed, minutes, steps, program, replay, only, without, takeover, spare, messages, layout, failSpm, patience, keep };
+        {
+            seed, minutes, steps, program, replay, only, without, takeover, spare, messages, latency, site, layout, failSpm, patience, keep,
+        };
         command.Validators.Add(result =>
         {
             if (Says(result.GetResult(layout), "nfs") && Says(result.GetResult(spare), "block"))
             {
                 result.AddError("With --layout nfs, the second domain is a directory.");
+            }
+            if (result.GetResult(latency)?.Tokens is [{ Value: ['-', ..] }])
+            {
+                result.AddError("--latency must not be negative.");
+            }
+            Option[] randomOnly = [minutes, steps, replay, only, without, takeover, spare, messages, layout, failSpm];
+            if (result.GetResult(site) is { Implicit: false } && randomOnly.Any(one => result.GetResult(one) is { Implicit: false }))
+            {
+                result.AddError("--site has its own pool and steps, which no option selects.");
             }
         });
         command.SetAction(parsed => Environment.GetEnvironmentVariable(DirectoryVariable) is { } directory
@@ -97,8 +111,12 @@ static class WalkCommand
             return 2;
         }
         Environment.CurrentDirectory = directory;
+        if (parsed.GetValue(site))
+        {
+            return WalkSite(parsed, tested, directory);
+        }
         var selection = new Selection(parsed.GetValue(only)!, parsed.GetValue(without)!, parsed.GetValue(spare),
-            parsed.GetValue(takeover), parsed.GetValue(messages), parsed.GetValue(failSpm), PlatformOf(parsed));
+            parsed.GetValue(takeover), parsed.GetValue(messages), parsed.GetValue(failSpm), PlatformOf(parsed), parsed.GetValue(latency));
         var generator = new Generator(parsed.GetValue(seed), selection, tested);
         var pool = new Pool(tested, generator.Layout);
         var count = parsed.GetValue(steps) ?? recorded?.Count;
@@ -111,9 +129,22 @@ static class WalkCommand
             return 0;
         }
         Console.WriteLine($"FAULT: {fault}\nAll commands are in {directory}/commands.log, next to the nodes' logs. To replay the steps:");
-        Option[] repeated = [only, without, takeover, spare, messages, layout, failSpm];
+        Option[] repeated = [only, without, takeover, spare, messages, latency, layout, failSpm];
         Console.WriteLine($"./spm walk --seed {parsed.GetValue(seed)} --replay {directory}/steps --program {tested}"
             + string.Concat(repeated.Select(option => Given(parsed, option))));
+        return 1;
+    }
+
+    static int WalkSite(ParseResult parsed, string tested, string directory)
+    {
+        var pool = new Pool(tested, Site.Layout with { LatencyMilliseconds = parsed.GetValue(latency) ?? Site.Layout.LatencyMilliseconds });
+        Console.WriteLine($"seed {parsed.GetValue(seed)} in {directory}: {pool.Layout}");
+        var walker = new Walker(pool, parsed.GetValue(patience) is { } seconds ? TimeSpan.FromSeconds(seconds) : pool.HangLimit);
+        if (walker.Run(Site.Steps(pool, parsed.GetValue(seed))) is not { } fault)
+        {
+            return 0;
+        }
+        Console.WriteLine($"FAULT: {fault}\nAll commands are in {directory}/commands.log, next to the nodes' logs.");
         return 1;
     }
 

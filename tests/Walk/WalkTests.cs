@@ -16,6 +16,10 @@ public sealed class WalkTests
         }
     }
 
+    [Fact(Explicit = true)]
+    public void Ten_hosts_restart_start_guests_and_back_up_on_slow_storage_without_a_failed_write() =>
+        Walk($"--seed {Random.Shared.Next()} --site");
+
     [Theory(Explicit = true)]
     [InlineData("mapped")]
     [InlineData("nfs")]

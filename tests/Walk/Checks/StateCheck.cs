@@ -7,11 +7,12 @@ static partial class StateCheck
 {
     public static void Nodes(Pool pool)
     {
-        foreach (var domain in Pool.Domains)
+        foreach (var domain in pool.Domains)
         {
             var views = pool.Hosts.ConvertAll(host => host.Nodes[domain].Get("status"));
             var roles = views.ConvertAll(view => view.Text("role"));
-            Retry.Unless(roles.Order().SequenceEqual(["following", "following", "leading"]), $"{domain} has {string.Join(", ", roles)}");
+            Retry.Unless(roles.Order().SequenceEqual([.. Enumerable.Repeat("following", roles.Count - 1), "leading"]),
+                $"{domain} has {string.Join(", ", roles)}");
             var spm = pool.Spms[domain] = pool.Hosts[roles.IndexOf("leading")];
             Retry.Unless(views.All(view => view.Text("leaderName") == spm.Name && view["deposedHostId"] is null),
                 $"the takeover of {domain} by {spm} is incomplete");
@@ -37,7 +38,7 @@ static partial class StateCheck
     public static void Tasks(Pool pool)
     {
         DiskTasks(pool);
-        var spms = Pool.Domains.Select(domain => pool.Spms[domain].Nodes[domain]).ToList();
+        var spms = pool.Domains.Select(domain => pool.Spms[domain].Nodes[domain]).ToList();
         None("tasks are running", pool.Nodes.SelectMany(node => Running(node.Get("guest-tasks"))));
         None("tasks are running", spms.SelectMany(node => Running(node.Get("tasks"))));
         foreach (var journal in spms.Select(node => node.Get("journal")))
@@ -49,7 +50,7 @@ static partial class StateCheck
 
     public static List<JsonNode> Running(JsonNode tasks) => tasks.Items().FindAll(task => task.Text("hasEnded") != "true");
 
-    public static void Domains(Pool pool) => None("the domain check fails", Pool.Domains
+    public static void Domains(Pool pool) => None("the domain check fails", pool.Domains
         .SelectMany(domain => pool.Get(domain, "domain/check")["findings"].Items()).Where(finding => finding.Text("ok") != "true"));
 
     public static void Warnings(Pool pool, bool allowsLowSpace)

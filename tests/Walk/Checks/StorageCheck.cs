@@ -1,4 +1,5 @@
 using Microsoft.Win32.SafeHandles;
+using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Walk.Checks;
 
@@ -17,7 +18,7 @@ sealed class StorageCheck
         {
             // Detaching an open loop device takes effect when it is closed, so that even a killed walk leaves none behind.
             var device = Tool.Run("losetup", "--show", "--find", "--read-only", $"luns/{lun}");
-            devices[device] = (File.OpenHandle(device), LunView.OpenShared($"luns/{lun}"));
+            devices[device] = (File.OpenHandle(device), FuseLuns.OpenShared($"luns/{lun}"));
             Tool.Run("losetup", "--detach", device);
         }
     }
@@ -26,7 +27,7 @@ sealed class StorageCheck
 
     public void CheckMetadata()
     {
-        foreach (var domain in Pool.Domains.Where(domain => pool.IsBlock(domain) && !(domain == Pool.Main && pool.IsGuarded)))
+        foreach (var domain in pool.Domains.Where(domain => pool.IsBlock(domain) && !(domain == Pool.Main && pool.IsGuarded)))
         {
             Lvm("vgck", Pool.Uuid(domain));
         }

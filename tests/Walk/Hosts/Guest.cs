@@ -21,6 +21,9 @@ sealed class Guest(Disk disk, Vm vm, VirtioSlot slot, Random random, bool discar
     /// <summary>While set, the guest outlives its QEMU process.</summary>
     public bool IsMigrating { get; set; }
 
+    /// <summary>The time between two requests.</summary>
+    public TimeSpan Pause { get; init; } = TimeSpan.FromMilliseconds(40);
+
     public bool HasEnded { get; private set; }
 
     public bool IsIdle => activity == Activity.Idle;
@@ -37,7 +40,7 @@ sealed class Guest(Disk disk, Vm vm, VirtioSlot slot, Random random, bool discar
     {
         Retry.Try(() =>
         {
-            for (var (count, maxBlocks) = (0, 0); !Vm.HasExited || IsMigrating; Thread.Sleep(40))
+            for (var (count, maxBlocks) = (0, 0); !Vm.HasExited || IsMigrating; Thread.Sleep(Pause))
             {
                 if (Interlocked.Exchange(ref breakBlock, null) is { } afterWrite)
                 {

@@ -30,7 +30,7 @@ sealed class Host
         Libvirt = layout.Has(Platform.Libvirt) ? new Libvirt(this) : null;
         Libvirt?.Install(pool.Program);
         holder = CreateNamespaces();
-        foreach (var (index, domain) in Pool.Domains.Index())
+        foreach (var (index, domain) in pool.Domains.Index())
         {
             var file = domain == Pool.Main ? $"{Home}/etc/node.json" : $"{Home}/etc/domains/{domain}.json";
             File.WriteAllText(file, JsonSerializer.Serialize(new
@@ -195,7 +195,7 @@ sealed class Host
             """);
         _ = created.StandardOutput.ReadLine() ?? throw new IOException(created.Finish().Errors);
         Tool.Shell($"""
-            ip link add to-{Name} master switch type veth peer name eth0 address 02:00:00:00:00:0{number} netns {created.Id}
+            ip link add to-{Name} master switch type veth peer name eth0 address 02:00:00:00:00:{number:x2} netns {created.Id}
             nsenter -t {created.Id} -n sh -ec 'ip link set lo up; ip address add {Address}/24 dev eth0; ip link set eth0 up'
             """);
         return created;

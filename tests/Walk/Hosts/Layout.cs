@@ -8,5 +8,15 @@ namespace OvirtSpm.Walk.Hosts;
 sealed record Layout(string SpareKind, string Takeover, string Messages, bool Discards, bool LongOutages, bool Subclusters, bool FailsSpm,
     bool IoThreads, bool ReducesSnapshots, Platform Platform)
 {
+    public int Hosts { get; init; } = 3;
+
+    /// <summary>Without a second domain, the hosts need no gateway.</summary>
+    public bool HasSpare { get; init; } = true;
+
+    public int IoTimeoutSeconds { get; init; } = 2;
+
+    /// <summary>Of each request to a LUN.</summary>
+    public int LatencyMilliseconds { get; init; }
+
     public bool Has(Platform part) => Platform.HasFlag(part);
 }

@@ -2,18 +2,20 @@ using System.Collections.Concurrent;
 
 namespace OvirtSpm.Walk.Hosts;
 
-/// <summary>Three hosts and two domains in the current directory, and the disks that they should have.</summary>
+/// <summary>The hosts and domains in the current directory, and the disks that they should have.</summary>
 sealed class Pool(string program, Layout layout)
 {
     public const string Main = "main", Spare = "spare", ExtraLun = "extra";
 
-    public static readonly string[] Domains = [Main, Spare], Luns = [Main, Spare, ExtraLun];
+    public static readonly string[] Luns = [Main, Spare, ExtraLun];
 
     readonly ConcurrentDictionary<string, Disk> disks = [];
 
     public string Program => program;
 
     public Layout Layout => layout;
+
+    public string[] Domains { get; } = layout.HasSpare ? [Main, Spare] : [Main];
 
     public TimeSpan IoTimeout => IoTimeoutOf(layout);
 
@@ -89,7 +91,7 @@ sealed class Pool(string program, Layout layout)
             // A short outage stays within the lease, and a long one outlasts it.
             NfsServer.Export(lease: 10 * IoTimeout);
         }
-        Hosts = [new(this, "a", 1), new(this, "b", 2), new(this, "c", 3)];
+        Hosts = [.. Enumerable.Range(0, layout.Hosts).Select(index => new Host(this, $"{(char)('a' + index)}", index + 1))];
         Task.WaitAll(Domains.Select(domain => Background.Start(() =>
         {
             Retry.Run($"create {domain}", () => Clients.Run(Hosts[0],
@@ -103,7 +105,11 @@ sealed class Pool(string program, Layout layout)
         })));
         foreach (var host in Hosts)
         {
-            Background.Start(host.Gateway.Supervise);
+            host.Luns.Mount.Latency = TimeSpan.FromMilliseconds(layout.LatencyMilliseconds);
+            if (layout.HasSpare)
+            {
+                Background.Start(host.Gateway.Supervise);
+            }
             if (host.Libvirt is { } libvirt)
             {
                 Background.Start(libvirt.Daemon.Supervise);
@@ -125,7 +131,7 @@ sealed class Pool(string program, Layout layout)
 
     static int SlowdownOf(Layout layout) => UserModeLinux.IsNeededBy(layout.Platform) ? UserModeLinux.Slowdown : 1;
 
-    static TimeSpan IoTimeoutOf(Layout layout) => TimeSpan.FromSeconds(2 * SlowdownOf(layout));
+    static TimeSpan IoTimeoutOf(Layout layout) => TimeSpan.FromSeconds(layout.IoTimeoutSeconds * SlowdownOf(layout));
 
     /// <summary>Leaves a deleted volume's data in the first free extents. No new disk may ever show it.</summary>
     void LeaveStaleData(string domain)

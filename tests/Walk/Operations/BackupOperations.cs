@@ -23,7 +23,7 @@ static class BackupOperations
             var backup = disk.Record(name, () => failed = Retry.Try(() =>
                 user.Spm($"volume backup {disk} --auto --to backup --checkpoint {name} --full-every 3 {options}", disk.Guest?.Vm.Host)));
             // Whatever has a manifest must be valid, even if the command has failed.
-            if (failed is null || BackupCheck.ManifestOf(name) is not null)
+            if (failed is null || BackupCheck.ManifestOf(disk, name) is not null)
             {
                 disk.Backups.Add(backup);
             }

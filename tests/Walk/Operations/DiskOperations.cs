@@ -84,7 +84,7 @@ static class DiskOperations
     static void Delete(Operator user, Disk disk)
     {
         var options = $"{user.Maybe("--wipe")} {user.Maybe("--discard")} {user.Maybe("--with-snapshots")}";
-        Array.ForEach(Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image, options));
+        Array.ForEach(user.Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image, options));
         user.Pool.Remove(disk);
     }
 

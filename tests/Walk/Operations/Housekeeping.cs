@@ -8,7 +8,7 @@ static class Housekeeping
         var user = new Operator(pool, 0);
         for (var seconds = 1; !work.Wait(1000); seconds++)
         {
-            if (pool.IsFailing || pool.Spms.Count < Pool.Domains.Length)
+            if (pool.IsFailing || pool.Spms.Count < pool.Domains.Length)
             {
                 continue;
             }
@@ -17,7 +17,7 @@ static class Housekeeping
             {
                 Retry.Try(() => MakeRoom(user));
                 pool.Disks.ForEach(disk => Retry.Try(() => StopIfLockIsLost(disk)));
-                Array.ForEach(Pool.Domains, domain => Retry.Try(() => CancelTransfers(user, domain)));
+                Array.ForEach(pool.Domains, domain => Retry.Try(() => CancelTransfers(user, domain)));
             }
         }
     }

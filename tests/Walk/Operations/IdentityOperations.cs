@@ -41,7 +41,7 @@ static class IdentityOperations
             $"{disk.Name} had {content.SizeBytes} bytes, and has {sizeBytes}");
         disk.Change(_ => content.Grow(sizeBytes));
         disk.Verify($"the export of {disk.Name}", Export(user, disk));
-        Array.ForEach(Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image));
+        Array.ForEach(user.Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image));
     }
 
     static void RepeatDeletion(Operator user)

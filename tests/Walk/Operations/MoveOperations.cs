@@ -13,7 +13,7 @@ static class MoveOperations
     {
         if (disk.HasAbandonedMove)
         {
-            Array.ForEach(Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image && volume.IsArriving));
+            Array.ForEach(user.Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image && volume.IsArriving));
             disk.HasAbandonedMove = false;
         }
     }

@@ -1,3 +1,5 @@
+using OvirtSpm.Tools.Bench;
+
 namespace OvirtSpm.Walk.Operations;
 
 /// <summary>The space, LUNs and metadata of the main domain.</summary>
@@ -28,7 +30,7 @@ static class SpaceOperations
         user.Finish($"domain set --domain main --reserve {ReserveBytes / MiB}M");
         if (user.Pool.Layout.Subclusters && user.Pool.HasOption("domain set", "--subclusters"))
         {
-            foreach (var domain in Pool.Domains)
+            foreach (var domain in user.Pool.Domains)
             {
                 user.Finish($"domain set --domain {domain} --subclusters on");
             }
@@ -95,7 +97,7 @@ static class SpaceOperations
     static void Repair(Operator user, int erasedBytes)
     {
         Transcript.Add($"# the first {erasedBytes} bytes of the LUN are erased");
-        using var lun = LunView.OpenShared($"luns/{Pool.Main}");
+        using var lun = FuseLuns.OpenShared($"luns/{Pool.Main}");
         RandomAccess.Write(lun, new byte[erasedBytes], 0);
         var host = user.AnyHost;
         var archive = host.Outside(host.StateOf(Pool.Main));

@@ -85,7 +85,7 @@ static class WholeDiskOperations
     {
         user.Finish($"{command} {disk} --yes", () => user.Find(disk.Domain, disk.Name) is null);
         // An interruption leaves older snapshots, and a template may have a copy in the other domain.
-        Array.ForEach(Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image));
+        Array.ForEach(user.Pool.Domains, domain => user.Delete(domain, volume => volume.Image == disk.Top!.Image));
         user.Pool.Remove(disk);
     }
 
