@@ -132,7 +132,7 @@ sealed class LiveOperations
                 idle.Add(operation);
                 if (due.Contains(operation))
                 {
-                    await SerializedAsync(() => fresh.Remove(operation) ? Task.CompletedTask : EndAbandonedAsync(operation));
+                    await SerializedAsync(() => RecoverIdleAsync(operation));
                 }
             }
             catch (Exception later)
@@ -146,6 +146,15 @@ sealed class LiveOperations
             }
         }
         return idle;
+    }
+
+    /// <summary>The host's own last step may have been queued behind those of other hosts, and have ended the operation by now.</summary>
+    async Task RecoverIdleAsync(ulong operation)
+    {
+        if (!fresh.Remove(operation) && Open().Contains(operation))
+        {
+            await EndAbandonedAsync(operation);
+        }
     }
 
     /// <remarks>
