@@ -280,10 +280,8 @@ static class VolumeVerbs
             }
             if (parsed.GetValue(count) is { } all)
             {
-                var others = Enumerable.Range(2, all - 1).Select(number => Numbered(
-                    asked with { Volume = $"{Guid.NewGuid()}", Request = ids.Next() },
-                    parsed.GetValue(alias) ?? parsed.GetValue(name), number));
-                var more = await VolumeBatch.CreateAsync(pool, others, stop);
+                var more = await VolumeBatch.CreateAsync(pool, all, stop, number => Numbered(
+                    asked with { Request = ids.Next() }, parsed.GetValue(alias) ?? parsed.GetValue(name), number));
                 VolumeOutput.Print([created, .. more], asJson);
                 return;
             }
