@@ -1,4 +1,6 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Storage.Block.Spm;
@@ -49,6 +51,30 @@ public sealed class OfflineTrimTests
 
         Assert.Contains("joined the pool", (await Assert.ThrowsAsync<Refusal>(() => TrimAsync(lun))).Message);
         Assert.Equal(1, steps);
+    }
+
+    [Theory]
+    [InlineData("own", 7)]
+    [InlineData("former", 0)]
+    public async Task The_end_of_a_thin_disk_is_kept_if_a_guest_has_had_it_and_may_return(string stampedLv, int expected)
+    {
+        var lun = await TestDomain.LunAsync();
+        var host = await TestDomain.LeadAsync(lun);
+        var volume = await host.CreateAsync("cow", 1 << 20);
+        var view = host.Term.Volumes.View();
+        var lv = view.Group.Find($"{volume}")!;
+        var start = VolumeExtension.Segments(view.Group, lv)[0].PvOffsetBytes;
+        using var image = new MemoryStream();
+        await new Qcow2Writer(image, 1 << 20).FinishAsync(default);
+        lun.Poke(start, image.ToArray());
+        lun.Poke(start + Extent / 2, [7]);
+        var state = $"0:{(stampedLv == "own" ? $"{lv.Uuid}"[..6] : stampedLv)}:1";
+        await WriteStamp.WriteAsync(host.Domain.Leases, view.Find(volume)!.Tags.Slot!.Value, $"2 1 0 {state} {Guid.Empty}");
+        await host.EndAsync();
+
+        await TrimAsync(lun.OpenAgain());
+
+        Assert.Equal(expected, lun.Peek(start + Extent / 2, 1)[0]);
     }
 
     static Task<TrimReply> TrimAsync(MemoryLun lun) =>

@@ -35,6 +35,18 @@ static class WriteStamp
         };
     }
 
+    /// <summary>False only if no host has ever made this volume writable. The stamp may be that of the slot's former volume.</summary>
+    public static async Task<bool> MayBeWrittenAsync(PoolDomain domain, DomainView view, VolumeInfo volume)
+    {
+        var stamp = await ReadSectorAsync(domain.Leases, OffsetOf(volume.Tags.Slot!.Value));
+        return Encoding.ASCII.GetString(stamp).Split('\n')[0].Split(' ') switch
+        {
+            ["SPM_WRITER", _, _, _, var state, _] => state.Contains($":{LvOf(view, volume)}:", StringComparison.Ordinal),
+            ["SPM_WRITER", ..] => true,
+            _ => false,
+        };
+    }
+
     /// <summary>R10: the freed extents may hold writes that a QEMU has not yet entered in its tables, so it must not return.</summary>
     public static async Task NoteReductionAsync(ILeaseArea leases, int slot) =>
         await leases.WriteAsync(CopyOffsetOf(slot), await ReadSectorAsync(leases, OffsetOf(slot)));
@@ -54,8 +66,10 @@ static class WriteStamp
     static string StateOf(DomainView view, VolumeInfo volume)
     {
         var layers = (ImageChain.Of(volume, view.Find) as ImageChain.Whole)?.Volumes.Count;
-        return $"{volume.Slot!.Generation}:{view.Group.Find(volume.Name)!.Uuid.ToString()[..6]}:{layers}";
+        return $"{volume.Slot!.Generation}:{LvOf(view, volume)}:{layers}";
     }
+
+    static string LvOf(DomainView view, VolumeInfo volume) => view.Group.Find(volume.Name)!.Uuid.ToString()[..6];
 
     static async Task<byte[]> ReadSectorAsync(ILeaseArea leases, long offset)
     {

@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Storage.Block.Activation;
 
 namespace OvirtSpm.Storage.Block.Offline;
 
@@ -68,7 +69,7 @@ static class OfflineTrim
         return group;
     }
 
-    /// <summary>The space after the images of inactive thin volumes. A new volume often gets the extents of a deleted one.</summary>
+    /// <summary>The space after images that no guest can be writing. A new volume often gets the extents of a deleted one.</summary>
     static async Task<List<VolumeSegment>> UnusedEndsAsync(PoolDomain domain, VolumeGroup group)
     {
         var view = await DomainView.ReadAsync(domain, group);
@@ -79,7 +80,13 @@ static class OfflineTrim
         foreach (var volume in view.Volumes.Where(volume => volume is { Slot.Format: VolumeFormat.Cow, Problems.Count: 0 }))
         {
             var isIdle = maps.UsersOf(volume.Tags.Slot!.Value) is [] && !busyImages.Contains(volume.Tags.Image);
-            if (isIdle && view.ImageOf(volume) is { } image && await EndOfAsync(image) is { } endBytes && endBytes < image.SizeBytes)
+            // R10: a QEMU that has lost its volume may return, with writes that it has not yet entered in its tables.
+            var isReadOnly = volume.Slot!.Role is VolumeRole.Internal or VolumeRole.Shared;
+            if (!isIdle || !isReadOnly && await WriteStamp.MayBeWrittenAsync(domain, view, volume))
+            {
+                continue;
+            }
+            if (view.ImageOf(volume) is { } image && await EndOfAsync(image) is { } endBytes && endBytes < image.SizeBytes)
             {
                 ends.AddRange(domain.Devices.Table(group, group.Find(volume.Name)!).Locate(endBytes, image.SizeBytes - endBytes));
             }
