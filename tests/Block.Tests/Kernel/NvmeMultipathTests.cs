@@ -2,11 +2,12 @@ using OvirtSpm.Leases;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Setup;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Kernel;
 
 /// <summary>A namespace with two controllers, in an imitation of sysfs. The laboratory's <c>NvmeTests</c> has the kernel's own.</summary>
-public sealed class NvmeMultipathTests : IDisposable
+public sealed class NvmeMultipathTests : IMultipath, IDisposable
 {
     const string Wwid = "uuid.1f0c7a52-3a1e-4d6b-9c55-0a8f1e2d3c4b";
 
@@ -69,7 +70,8 @@ public sealed class NvmeMultipathTests : IDisposable
 
     [Theory]
     [InlineData("80", "off", null)]
-    [InlineData("off", "60", null)]
+    [InlineData("off", "60", "after a long outage")]
+    [InlineData("80", "600", "after a long outage")]
     [InlineData("off", "600", "queues I/O for 600 s")]
     [InlineData("off", "off", "indefinitely")]
     public void The_controller_that_waits_longest_decides_how_long_IO_is_queued(string fastFail, string loss, string? advice)
@@ -82,6 +84,26 @@ public sealed class NvmeMultipathTests : IDisposable
         Assert.Equal(advice is null, given is null);
         Assert.Matches(advice is null ? "^$" : $"{advice}.*nvme0, nvme1.*80 to fast_io_fail_tmo", given ?? "");
     }
+
+    [Fact]
+    public async Task A_namespace_that_the_kernel_has_removed_has_only_failed_paths()
+    {
+        var timing = new LeaseTiming(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
+        var watch = new PathWatch(this, () => ["/dev/nvme0n1"], timing, TimeProvider.System, new ListLogger());
+        await watch.PollAsync(default);
+
+        Directory.Delete($"{root}/block/nvme0n1/device", recursive: true);
+        await watch.PollAsync(default);
+
+        Assert.Equal(2, Assert.Single(watch.Current).Map.Failed);
+        Assert.Contains(watch.Warnings, warning => warning.Text.Contains("no usable path: I/O fails", StringComparison.Ordinal));
+    }
+
+    MultipathMap? IMultipath.Find(string path) => Map;
+
+    string? IMultipath.MapOver(string path) => null;
+
+    Task<QueueLimit> IMultipath.QueueLimitAsync(MultipathMap map, CancellationToken stop) => Task.FromResult(map.NvmeLimit!);
 
     void SetPath(int number, string state, string access)
     {

@@ -36,7 +36,11 @@ static partial class NvmeMultipath
         var paths = pathDisks.Select(disk => Describe(disk, isServed)).ToList();
         var limit = LongestOf([.. pathDisks.Select(disk => LimitOf(Path.GetDirectoryName(disk)!))]);
         var wwid = Sysfs.Text($"{device}/wwid") ?? "";
-        return new MultipathMap(name, wwid, paths, Queues: limit is not QueueLimit.None) { NvmeLimit = limit };
+        return new MultipathMap(name, wwid, paths, Queues: limit is not QueueLimit.None)
+        {
+            NvmeLimit = limit,
+            IsRemovedInOutage = pathDisks.Exists(disk => SecondsIn($"{Path.GetDirectoryName(disk)}/ctrl_loss_tmo") is not null),
+        };
     }
 
     /// <param name="isServed">A controller serves the namespace. The others may stand by, which is no failure.</param>

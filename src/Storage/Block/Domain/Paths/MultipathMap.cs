@@ -9,6 +9,9 @@ sealed record MultipathMap(string Name, string Wwid, IReadOnlyList<LunPath> Path
     /// <summary>The queueing limit of an NVMe namespace. Null for a map of device-mapper, whose limit only multipathd knows.</summary>
     public QueueLimit? NvmeLimit { get; init; }
 
+    /// <summary>The kernel removes this NVMe namespace after a long outage, and its users cannot continue when it returns.</summary>
+    public bool IsRemovedInOutage { get; init; }
+
     /// <summary>The command that shows the paths.</summary>
     public string ListCommand => NvmeLimit is null ? "multipath -ll" : "nvme list-subsys";
 

@@ -42,7 +42,7 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
         var seen = new List<WatchedDevice>();
         foreach (var device in devices())
         {
-            if (multipath.Find(device) is { } map)
+            if ((multipath.Find(device) ?? RemovedNamespace(device)) is { } map)
             {
                 seen.Add(new WatchedDevice(device, WithLostPaths(device, map), await LimitAsync(map, stop)));
             }
@@ -61,6 +61,11 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
                    + "stops its guests. Migrate or stop them, and restart the node"),
         ];
     }
+
+    /// <summary>The kernel removes an NVMe namespace with its last controller. All of its paths then count as failed.</summary>
+    MultipathMap? RemovedNamespace(string device) => Current.FirstOrDefault(one => one.Device == device)?.Map is { NvmeLimit: not null } map
+        ? map with { Paths = [.. map.Paths.Select(path => path with { IsUsable = false })], Queues = false }
+        : null;
 
     /// <summary>The kernel removes a failed path after dev_loss_tmo, and it may return under another name.</summary>
     MultipathMap WithLostPaths(string device, MultipathMap map)

@@ -23,6 +23,8 @@ static class QueueAdvice
         QueueLimit.None =>
             $"{map.Name} fails I/O immediately when it has no path: even an outage shorter than the lease " +
             $"({timing.Expiry.TotalSeconds:0} s) pauses guests and costs this host the SPM role. {Remedy(map, timing)}",
+        _ when map.IsRemovedInOutage =>
+            $"the kernel removes {map.Name} after a long outage, and guests then cannot continue when it returns. {Remedy(map, timing)}",
         _ => null,
     };
 
