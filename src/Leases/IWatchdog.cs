@@ -19,6 +19,9 @@ public interface IWatchdog
     /// <summary>A warning if a reset can no longer be prevented.</summary>
     string? PendingReset => null;
 
+    /// <summary>A warning if the reset may come later than W, which this node cannot change.</summary>
+    string? LateReset => null;
+
     /// <summary>
     /// Disarms what the node's previous process left armed. Called once, after all writes of that process have completed.
     /// </summary>

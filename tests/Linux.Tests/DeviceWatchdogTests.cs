@@ -52,6 +52,25 @@ public sealed class DeviceWatchdogTests : IDisposable
         Assert.Contains("reset up to 142 s", watchdog.Prepare(new LeaseTiming(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60))));
     }
 
+    [Theory]
+    [InlineData("iTCO_wdt", 60, 60, true)]
+    [InlineData("iTCO_wdt", 30, 60, false)]
+    [InlineData("iTCO_wdt", 60, 120, false)]
+    [InlineData("Software Watchdog", 60, 60, false)]
+    public void A_timer_that_counts_twice_behind_wdmd_is_reported_if_it_exceeds_W(string identity, int timeout, int limit, bool isLate)
+    {
+        var sysfs = Directory.CreateTempSubdirectory("spm-watchdog-");
+        var device = sysfs.CreateSubdirectory("watchdog0").FullName;
+        File.WriteAllText($"{device}/identity", identity);
+        File.WriteAllText($"{device}/state", "active");
+        File.WriteAllText($"{device}/timeout", $"{timeout}");
+
+        var warning = WdmdWatchdog.WhyLate(new LeaseTiming(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(limit)), sysfs.FullName);
+
+        sysfs.Delete(recursive: true);
+        Assert.Equal(isLate, warning is not null);
+    }
+
     /// Open, it counts down: closed without the magic it would reset a machine whose node only refused to start.
     [Fact]
     public void A_device_that_refuses_its_timeout_is_refused_and_closed_in_order()

@@ -35,6 +35,8 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
         : "wdmd is about to reset this host, because the node and its keeper process were both killed while the watchdog was armed. "
             + "Shut down or migrate the guests now";
 
+    public string? LateReset => timing is null ? null : WhyLate(timing);
+
     public bool IsArmed
     {
         get
@@ -43,6 +45,42 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
             {
                 return held is not null;
             }
+        }
+    }
+
+    /// <summary>wdmd 3.8 believes the timeout of every driver, so the running devices are judged by what sysfs shows of them.</summary>
+    /// <returns>Null if none is known to reset this host later than W.</returns>
+    public static string? WhyLate(LeaseTiming timing, string sysfs = "/sys/class/watchdog")
+    {
+        var devices = Directory.Exists(sysfs) ? Directory.GetDirectories(sysfs) : [];
+        foreach (var device in devices.Where(device => Sysfs.Text($"{device}/state") == "active"))
+        {
+            var driver = new WatchdogDriver(0, Sysfs.Text($"{device}/identity") ?? "");
+            var seconds = int.TryParse(Sysfs.Text($"{device}/timeout"), out var timeout) ? timeout * driver.Stretch : 0;
+            if (driver.Stretch >= 2 && seconds > timing.WatchdogTimeout.TotalSeconds)
+            {
+                return $"wdmd has set {driver.Identity} to {timeout} s, so it may reset this host only after {seconds:0} s, when other "
+                    + $"hosts have already taken over. Give wdmd another device, or set the pool's --watchdog-timeout to {seconds:0}";
+            }
+        }
+        return null;
+    }
+
+    /// <summary>Asks the daemon as a starting node does, but leaves a crashed node's connection alone.</summary>
+    /// <returns>Why a node with these timeouts cannot use wdmd; null if it can.</returns>
+    public string? Try(LeaseTiming timing)
+    {
+        try
+        {
+            // A temporary connection. When it closes, wdmd closes the device unless another client needs it.
+            using var daemon = Connect();
+            // Any past feed is enough here. If wdmd stopped feeding because a client died, the machine is about to be reset, and the
+            // node should serve its guests until then.
+            return OpenDevice(daemon, timing, fedWithin: TimeSpan.MaxValue);
+        }
+        catch (SocketException failed)
+        {
+            return $"wdmd does not respond at {socketPath}: {failed.Message}. Start wdmd, or choose another --watchdog";
         }
     }
 
@@ -56,18 +94,7 @@ public sealed class WdmdWatchdog(string socketPath, string name, TimeProvider bo
                 resetBy = bootClock.GetElapsedTime(0) + timing.HostDead;
                 log.Error($"{PendingReset}");
             }
-            try
-            {
-                // A temporary connection. When it closes, wdmd closes the device unless another client needs it.
-                using var daemon = Connect();
-                // Any past feed is enough here. If wdmd stopped feeding because a client died, the machine is about to be reset, and the
-                // node should serve its guests until then.
-                return OpenDevice(daemon, timing, fedWithin: TimeSpan.MaxValue);
-            }
-            catch (SocketException failed)
-            {
-                return $"wdmd does not respond at {socketPath}: {failed.Message}. Start wdmd, or choose another --watchdog";
-            }
+            return Try(timing);
         }
     }
 

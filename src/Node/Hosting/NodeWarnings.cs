@@ -33,6 +33,7 @@ static class NodeWarnings
                 + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
         Add(Bad, watchdog.PendingReset);
+        Add(Bad, watchdog.LateReset);
         node.AccessWarnings.ToList().ForEach(opening => Add(Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)
         {

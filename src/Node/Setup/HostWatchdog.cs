@@ -38,12 +38,18 @@ static class HostWatchdog
             "wdmd" when !File.Exists(WdmdWatchdog.DefaultSocket) => $"wdmd is not running ({WdmdWatchdog.DefaultSocket} does not exist)",
             "pve" when !File.Exists(MuxWatchdog.DefaultSocket) =>
                 $"watchdog-mux is not running ({MuxWatchdog.DefaultSocket} does not exist)",
-            "wdmd" => timing?.WatchdogTimeout == TimeSpan.Zero ? "the pool's watchdog timeout is 0" : null,
+            "wdmd" => timing is null ? null : WdmdProblem(timing),
             "pve" => timing is null ? null : MuxWatchdog.WhyTooSlow(timing),
             _ => DeviceProblem(setting, timing),
         };
         // The rest of the message explains the timeouts.
         return problem?.Split('\n')[0].TrimEnd('.');
+    }
+
+    static string? WdmdProblem(LeaseTiming timing)
+    {
+        using var watchdog = new WdmdWatchdog(WdmdWatchdog.DefaultSocket, "spm set-up", ThisHost.BootClock, NullLogger.Instance);
+        return watchdog.Try(timing);
     }
 
     static string? DeviceProblem(string path, LeaseTiming? timing)

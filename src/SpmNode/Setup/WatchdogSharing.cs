@@ -1,4 +1,5 @@
 using System.Text;
+using OvirtSpm.Leases;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Setup;
 
@@ -29,8 +30,10 @@ sealed record WatchdogSharing(string Setting, string Words, HostDomain? Owner = 
         }
         if (wanted is null && used is null)
         {
+            var timing = new LeaseTiming(TimeSpan.FromSeconds(Math.Max(1, ioSeconds)), TimeSpan.FromSeconds(Math.Max(0, watchdogSeconds)));
             var (setting, words) = attached.Any(one => one.Reply?.Kind == "block")
-                ? ("none", "none, as for this host's other LUNs. If this host hangs, a late write may reach the LUN") : HostWatchdog.Find();
+                ? ("none", "none, as for this host's other LUNs. If this host hangs, a late write may reach the LUN")
+                : HostWatchdog.Find(timing);
             return new(setting, words);
         }
         var wantsAnother = wanted is not (null or Wdmd) && wanted != used;
