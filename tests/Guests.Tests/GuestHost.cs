@@ -183,6 +183,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         lun.BeforeWrite = (lane, offset) =>
         {
             world.Requests++;
+            world.FailWrite(offset);
             return lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
         };
         lun.BeforeRead = offset => world.Requests += unreadable.Contains(offset) ? throw new IOException("no path") : 1;

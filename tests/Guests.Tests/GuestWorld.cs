@@ -50,6 +50,9 @@ sealed class GuestWorld : IDisposable
     /// <summary>The requests that both nodes have sent to the storage.</summary>
     public int Requests { get; set; }
 
+    /// <summary>Receives the offset of each write to the LUN, and may throw.</summary>
+    public Action<long> FailWrite { get; set; } = _ => { };
+
     public bool HasCrashed { get; private set; }
 
     /// <summary>The number of guest writes that were acknowledged. Each has a sector of its own.</summary>

@@ -1,6 +1,10 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Guests.Tests;
@@ -44,6 +48,25 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, spm)).State);
         site.Stop(other);
         Assert.Equal(DefinitionReply.Stopped, Assert.Single(List(site, spm)).State);
+    }
+
+    [Fact]
+    public void H18_a_record_is_written_unannounced_only_by_a_host_that_has_never_had_space_for_its_sector()
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
+        var (world, other) = (site.World, site.World.Source);
+        Register(site, number: 0);
+        var records = PoolDomain.OpenAsync(world.Lun).Result.Group;
+        var sector = VolumeExtension.Segments(records, records.Find("spm")!)[0].PvOffsetBytes + SpmLayout.RecordChangesOffsetBytes + 512;
+        world.FailWrite = offset => _ = offset == sector ? throw new IOException("no space", Errno.ENOSPC) : 0;
+        Assert.Contains("no space", Assert.Throws<Refusal>(() => site.Start(other)).Message);
+
+        world.Lun.Poke(sector, new byte[512]);
+        other.KillNode();
+        world.Settle();
+        site.Start(other);
+
+        Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, world.Spm)).State);
     }
 
     static Dictionary<string, int> CountJobs(int guestCount, bool inDirectory)

@@ -8,8 +8,14 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks>A host's sector has the form of <see cref="SlotChanges"/>, with the generation of its host id as the epoch.</remarks>
 sealed class RecordChanges(Membership membership)
 {
+    /// <summary>ENOSPC, as the storage reports it in an <see cref="IOException"/>.</summary>
+    const int NoSpace = 28;
+
     readonly SemaphoreSlim writing = new(1);
     SlotChanges? own;
+
+    /// <summary>The last generation in which this host's sector was valid.</summary>
+    ulong? announcingIn;
 
     IControlArea Area => membership.ControlArea;
 
@@ -79,7 +85,14 @@ sealed class RecordChanges(Membership membership)
         await writing.WaitAsync();
         try
         {
-            await AnnounceAsync(SlotChanges.KeyOf(volume));
+            try
+            {
+                await AnnounceAsync(SlotChanges.KeyOf(volume));
+            }
+            catch (IOException full) when (full.HResult == NoSpace && announcingIn != membership.Generation)
+            {
+                // The sector has no block in a full file system. The other hosts rely on no announcement of this one then.
+            }
             await write();
             await TryAnnounceAsync(SlotChanges.NoKey);
         }
@@ -112,7 +125,9 @@ sealed class RecordChanges(Membership membership)
         {
             // The count must not start again within a generation.
             await Area.Spm.ReadAsync(offsetBytes, sector);
-            last = Parse(sector, generation) ?? new SlotChanges(Area.Superblock.Pool, generation, Count: 0, Recent: []);
+            last = Parse(sector, generation);
+            announcingIn = last?.Epoch ?? announcingIn;
+            last ??= new SlotChanges(Area.Superblock.Pool, generation, Count: 0, Recent: []);
         }
         if (!membership.IsValid)
         {
@@ -124,6 +139,7 @@ sealed class RecordChanges(Membership membership)
         own = null;
         await Area.Spm.WriteAsync(offsetBytes, sector);
         own = next;
+        announcingIn = generation;
     }
 
     SlotChanges? Parse(ReadOnlySpan<byte> sector, ulong generation)
