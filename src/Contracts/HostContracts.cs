@@ -25,6 +25,9 @@ public enum HandOverStage
 /// <param name="Why">Why this host is not ready; null when it is.</param>
 public sealed record HandOverNoticeReply(bool Ready, string? Why);
 
+/// <param name="Reached">The SPM's API port has accepted a connection from this host.</param>
+public sealed record SpmReachReply(bool Reached);
+
 /// <summary>Requests that the SPM hand its role over to another host.</summary>
 /// <param name="To">The host id or name of the successor; null lets the SPM choose.</param>
 /// <param name="Why">The reason, for the log.</param>

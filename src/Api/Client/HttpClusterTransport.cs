@@ -31,6 +31,24 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
         }
     }
 
+    /// <summary>R32: whether a host can send its requests to this one, the SPM. A firewall may block only that direction.</summary>
+    public async Task<bool> IsReachedFromAsync(string? url)
+    {
+        if (url is null || !await NodeSocket.AcceptsAsync(url))
+        {
+            return false;
+        }
+        try
+        {
+            return (await At(url, isRequest: false).ReachSpmAsync()).Reached;
+        }
+        catch (Refusal failed)
+        {
+            // A host that is too busy to answer proves nothing against the SPM. For an earlier release, the lost heartbeats decide.
+            return !failed.IsUnknownRoute;
+        }
+    }
+
     public ValueTask DisposeAsync() => clients.DisposeAsync();
 
     NodeClient At(string url, bool isRequest = true)

@@ -323,6 +323,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     public Task<HandOverNoticeReply> NotifyAsync(HandOverNotice notice) =>
         SendAsync<HandOverNoticeReply>(HttpMethod.Post, "v1/handover/notice", notice);
 
+    public Task<SpmReachReply> ReachSpmAsync() => SendAsync<SpmReachReply>(HttpMethod.Get, "v1/handover/reach", once: true);
+
     /// <summary>Not retried, because an event must not be logged twice.</summary>
     public Task<EventNoticeReply> NotifyAsync(EventNotice notice) =>
         SendAsync<EventNoticeReply>(HttpMethod.Post, "v1/events", notice, once: true);

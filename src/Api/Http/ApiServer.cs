@@ -158,6 +158,8 @@ static class ApiServer
                     node.Hosts.HandOverAsync(request))));
         app.MapPost("/v1/handover/notice", Role.Member, "handover notice {stage} from host id {from}",
             (HandOverNotice notice) => node.Hosts.HandleNoticeAsync(notice));
+        app.MapGet("/v1/handover/reach", Role.Member,
+            async () => new SpmReachReply(await node.Hosts.CanConnectAsync(node.Status().LeaderUrl)));
         app.MapPost("/v1/hosts/{host}/wishes", Role.Admin, "host prefer '{host}'",
             async (string host, HostWishesRequest request, HttpRequest http) =>
             await node.Hosts.RedirectToHostAsync(host) is { } there ? await RedirectToAsync(there, http)

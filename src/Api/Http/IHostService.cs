@@ -7,6 +7,9 @@ interface IHostService
     /// <summary>Handles a peer's handover notice.</summary>
     Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice);
 
+    /// <summary>R32: whether the node at this address accepts a connection from this host.</summary>
+    Task<bool> CanConnectAsync(string? url) => Task.FromResult(false);
+
     /// <summary>On the SPM: hands the role over, and returns the successor.</summary>
     Task<HandOverReply> HandOverAsync(HandOverRequest request);
 

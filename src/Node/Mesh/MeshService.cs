@@ -37,8 +37,10 @@ sealed class MeshService(
 
     public NetworkView? Now => view;
 
-    public Task<bool[]> ProbeAsync() =>
-        Task.WhenAll(directory.Others.Select(peer => NodeSocket.AcceptsAsync(directory.UrlOf(peer.HostGeneration))));
+    /// <inheritdoc cref="HttpClusterTransport.IsReachedFromAsync"/>
+    public required Func<string?, Task<bool>> IsReachedFrom { get; init; }
+
+    public Task<bool[]> ProbeAsync() => Task.WhenAll(directory.Others.Select(peer => IsReachedFrom(directory.UrlOf(peer.HostGeneration))));
 
     /// <inheritdoc cref="IPeerMessages.Reaches"/>
     public IReadOnlyDictionary<int, bool> Reaches { get; private set; } = new Dictionary<int, bool>();

@@ -42,7 +42,7 @@ sealed class Isolation
     }
 
     /// <summary>Counts the hosts again by their API ports, because lost heartbeats may only mean that messaging is slow.</summary>
-    /// <param name="accepted">For each other host, whether it accepted a connection.</param>
+    /// <param name="accepted">For each other host, whether connections work in both directions.</param>
     public void RecordProbe(TimeSpan now, TimeSpan startedAt, bool[] accepted)
     {
         if (IsIsolated(new NetworkView(accepted.Length, accepted.Count(isAccepted => isAccepted), seen?.MostReachedElsewhere ?? 0)))

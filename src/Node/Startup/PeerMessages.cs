@@ -61,7 +61,10 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         var settings = options.Messages == "http" ? null : SettingsOf(options, address);
         var mesh = settings is null ? null : new MeshNode(settings, key, directory, ThisHost.BootClock, log);
         var service = new MeshService(
-            mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log);
+            mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log)
+        {
+            IsReachedFrom = http.IsReachedFromAsync,
+        };
         if (mesh is null)
         {
             return new PeerMessages(service) { Transport = http, Notices = http, Events = http, Members = members };

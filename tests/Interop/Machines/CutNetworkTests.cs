@@ -45,6 +45,21 @@ public sealed class CutNetworkTests : IAsyncLifetime
         Directory.Delete(folder, recursive: true);
     }
 
+    [Fact(Explicit = true)]
+    public async Task R32_an_SPM_behind_a_firewall_that_lets_only_new_outgoing_connections_pass_gives_the_role_away()
+    {
+        var spm = await LeaderAsync(0);
+
+        (await machines[spm].TypeAsync("""
+            for port in $(ss -Htan state listening state established | awk '{ sub(/.*:/, "", $4); print $4 }' | sort -u); do
+                ip rule add ipproto tcp sport $port blackhole
+            done
+            """)).Succeeded();
+
+        await NodeCluster.WaitAsync("another host leads", async () => await LeaderAsync((spm + 1) % 3) is >= 0 and var now && now != spm);
+        Assert.Contains("no longer SPM: this host reaches 0 of 2 other hosts", machines[spm].Log, StringComparison.Ordinal);
+    }
+
     /// The SPM renews its lease on the LUN all the time: without messages it would stay SPM for ever, and no guest elsewhere would get space.
     [Fact]
     public async Task An_SPM_that_nobody_reaches_gives_the_role_away_and_the_others_get_space()

@@ -105,6 +105,7 @@ public sealed class RouteRoleTests
         Operator GET /v1/domain/check
         Member POST /v1/handover
         Member POST /v1/handover/notice
+        Member GET /v1/handover/reach
         Member POST /v1/events
         Member GET /v1/authority/key
         Operator POST /v1/requests
