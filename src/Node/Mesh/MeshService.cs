@@ -173,9 +173,14 @@ sealed class MeshService(
     NetworkView Observe(MeshSystem system)
     {
         var (others, members) = (directory.Others, system.Others);
-        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).ToList())
+        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).Except(members.Keys).ToList())
         {
             missedFrom.Remove(gone);
+        }
+        // A host joins the mesh before the LUN shows that it is alive. It must not get time to join again.
+        foreach (var joined in members.Where(member => member.Value is { IsReached: true, IsOwnTrial: true }))
+        {
+            missedFrom[joined.Key] = Time;
         }
         var (reaches, watched) = (new Dictionary<int, bool>(), new List<SeenHost>());
         foreach (var generation in others.Select(peer => peer.HostGeneration))
