@@ -283,8 +283,7 @@ sealed class SocketClients : INbdClients, IDisposable
                 File.Delete(path);
                 return;
             }
-            File.WriteAllLines(path + ".new", lines);
-            File.Move(path + ".new", path, overwrite: true);
+            FileReplacement.WriteUnflushed(path, string.Concat(lines.Select(line => $"{line}\n")));
         }
         catch (Exception refused) when (refused is IOException or UnauthorizedAccessException)
         {

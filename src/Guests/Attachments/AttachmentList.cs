@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -60,8 +61,7 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
             var next = change(All);
             if (!next.SequenceEqual(All))
             {
-                File.WriteAllText(path + ".new", JsonSerializer.Serialize(new Kept(boot, next), WireJson.Options));
-                File.Move(path + ".new", path, overwrite: true);
+                FileReplacement.WriteUnflushed(path, JsonSerializer.Serialize(new Kept(boot, next), WireJson.Options));
                 all = next;
             }
         }

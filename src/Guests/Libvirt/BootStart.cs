@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R47: the start of a guest at boot. The hook defers it if a node is late, and <see cref="DeferredStarts"/> repeats it.</summary>
@@ -48,11 +50,7 @@ sealed class BootStart(DomainXml domain)
         }
     }
 
-    public void Defer(string xml)
-    {
-        File.WriteAllText(PathOf(".new"), xml);
-        File.Move(PathOf(".new"), PathOf(Deferred), overwrite: true);
-    }
+    public void Defer(string xml) => FileReplacement.WriteUnflushed(PathOf(Deferred), xml);
 
     public void Clear()
     {

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -156,7 +157,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
 
     /// <summary>Whether a path has the form of a disk's or a volume's, in any storage domain.</summary>
     public static bool EndsWithUuid(string path) =>
-        DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(path.Replace("--", "-", StringComparison.Ordinal));
+        DiskLinks.Parse(Path.GetFileName(path)) is not null || VolumeAtEnd().IsMatch(LvmDeviceName.Unescape(path));
 
     static Guid? RecordedIdOf(DomainDisk disk) => SourceLabel.BranchOf(disk) ?? DiskMetadata.IdOf(disk);
 
@@ -198,8 +199,7 @@ sealed partial class DomainDisks(DiskLinks links, Guid pool, string sockets)
         {
             return links.IsForeign(path) ? null : DiskLinks.Parse(file);
         }
-        // Device-mapper doubles the hyphens within a name.
-        var plain = path.StartsWith("/dev/mapper/", StringComparison.Ordinal) ? path.Replace("--", "-", StringComparison.Ordinal) : path;
+        var plain = path.StartsWith("/dev/mapper/", StringComparison.Ordinal) ? LvmDeviceName.Unescape(path) : path;
         return Path.GetDirectoryName(path) == sockets || plain.Contains($"{pool}", StringComparison.Ordinal) ? VolumeAt(plain) : null;
     }
 

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -235,7 +236,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
     }
 
-    static bool Mentions(string text, VolumeInfo top, DiskMap disks) => text.Replace("--", "-", StringComparison.Ordinal) is var plain
+    static bool Mentions(string text, VolumeInfo top, DiskMap disks) => LvmDeviceName.Unescape(text) is var plain
         && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{disks.AddressOf(top)}", StringComparison.Ordinal));
 
     static bool NamesInAnyDomain(DomainDisk disk, VolumeInfo top, DiskMap disks)

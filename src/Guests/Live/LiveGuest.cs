@@ -1,4 +1,5 @@
 using OvirtSpm.Linux.Processes;
+using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -55,9 +56,9 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         var graph = await GraphAsync();
         if (named.Count == 0)
         {
-            // A postponed disk would be left out like one that is not in the pool. Device-mapper doubles the hyphens in a name.
+            // A postponed disk would be left out like one that is not in the pool.
             var paths = graph.Images.Where(image => !image.ReadOnly).Select(image => host.Links.Resolve(image.Path));
-            var text = string.Join('\n', paths).Replace("--", "-", StringComparison.Ordinal);
+            var text = LvmDeviceName.Unescape(string.Join('\n', paths));
             host.RefusePostponed(all.Where(volume => text.Contains(volume.Name, StringComparison.Ordinal)));
         }
         var chains = named.Count > 0

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -52,12 +53,7 @@ sealed class TaskNotes(string directory, ILogger log)
 {
     public IReadOnlyList<TaskNote> ReadAll() => [.. Directory.GetFiles(directory, "task-*.json").Select(Read).OfType<TaskNote>()];
 
-    public void Write(TaskNote note)
-    {
-        var path = PathOf(note.Task);
-        File.WriteAllText(path + ".new", JsonSerializer.Serialize(note, WireJson.Options));
-        File.Move(path + ".new", path, overwrite: true);
-    }
+    public void Write(TaskNote note) => FileReplacement.WriteUnflushed(PathOf(note.Task), JsonSerializer.Serialize(note, WireJson.Options));
 
     public void Remove(string task) => File.Delete(PathOf(task));
 

@@ -34,6 +34,20 @@ static class FileReplacement
         }
     }
 
+    /// <summary>Replaces a file that need not survive a power failure, without waiting for its disk.</summary>
+    /// <remarks>The temporary file has a fixed name, so that a killed process leaves at most one. Calls must not overlap.</remarks>
+    /// <param name="mode">Null leaves the mode to the umask.</param>
+    public static void WriteUnflushed(string target, string text, UnixFileMode? mode = null)
+    {
+        var written = $"{target}.new";
+        File.WriteAllText(written, text);
+        if (mode is not null)
+        {
+            File.SetUnixFileMode(written, mode.Value);
+        }
+        File.Move(written, target, overwrite: true);
+    }
+
     /// <param name="written">The finished temporary file, in the same directory as <paramref name="target"/>.</param>
     /// <inheritdoc cref="Write"/>
     public static void Publish(string written, string target, bool replace)

@@ -12,6 +12,9 @@ public static class LvmDeviceName
     /// </summary>
     public static string Of(string group, string volume) => $"{group.Replace("-", "--")}-{volume.Replace("-", "--")}";
 
+    /// <summary>Undoes the doubling of <see cref="Of"/> in a path, so that the names of the group and the volume appear in it.</summary>
+    public static string Unescape(string path) => path.Replace("--", "-", StringComparison.Ordinal);
+
     /// <summary>The device-mapper UUID: "LVM-", then the group's and the volume's UUIDs without hyphens.</summary>
     public static string UuidOf(LvmUuid group, LvmUuid volume) => UuidsOf(group) + Plain(volume);
 

@@ -4,6 +4,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.SpmNode.Settings;
@@ -127,7 +128,7 @@ static class LibvirtVerbs
     static HostDomain OwnerOf(DomainLayer layer, HostDomains host) => host.All.FirstOrDefault(domain =>
         domain.Name != DomainSet.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)
             || domain.Options.Uuid is { } uuid
-            && layer.Path.Replace("--", "-", StringComparison.Ordinal).Contains(uuid, StringComparison.Ordinal)))
+            && LvmDeviceName.Unescape(layer.Path).Contains(uuid, StringComparison.Ordinal)))
         ?? host.Find(DomainSet.First) ?? host.Home;
 
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>

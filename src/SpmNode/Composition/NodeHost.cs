@@ -8,6 +8,7 @@ using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Metrics;
@@ -248,9 +249,7 @@ static class NodeHost
     {
         try
         {
-            var draft = Path.Combine(state, "url.new");
-            File.WriteAllText(draft, url);
-            File.Move(draft, Path.Combine(state, "url"), overwrite: true);
+            FileReplacement.WriteUnflushed(Path.Combine(state, "url"), url);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

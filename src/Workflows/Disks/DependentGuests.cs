@@ -1,5 +1,6 @@
 using OvirtSpm.Api.Http;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Disks;
@@ -17,9 +18,9 @@ static class DependentGuests
             .Select(one => one.Volume).ToList();
         if (node.Definitions is not { } definitions)
         {
-            // A local domain has no records, and its guests name the volumes in their paths. Device-mapper doubles the dashes.
+            // A local domain has no records, and its guests name the volumes in their paths.
             var named = LibvirtFiles.Read("").Where(one => one.Domain.Disks.SelectMany(element => element.Layers)
-                .Any(layer => volumes.Exists(layer.Path.Replace("--", "-", StringComparison.Ordinal).Contains)));
+                .Any(layer => volumes.Exists(LvmDeviceName.Unescape(layer.Path).Contains)));
             var byName = named.GroupBy(one => one.Domain.Name);
             return [.. byName.Select(same => new DefinedGuestReply(same.Key, self) { State = same.Last().State })];
         }

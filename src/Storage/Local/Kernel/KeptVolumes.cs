@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace OvirtSpm.Storage.Local.Kernel;
 
 /// <summary>
@@ -16,10 +18,8 @@ sealed class KeptVolumes(Guid domain, string? folder = null)
     {
         Directory.CreateDirectory(Folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         // The file is not flushed, so that creating a volume does not wait for a second disk.
-        var (draft, place) = ($"{Folder}/{notes.Uuid}.part", $"{Folder}/{notes.Uuid}.json");
-        File.WriteAllBytes(draft, NotesText.Bytes(notes));
-        File.SetUnixFileMode(draft, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        File.Move(draft, place, overwrite: true);
+        var json = Encoding.UTF8.GetString(NotesText.Bytes(notes));
+        FileReplacement.WriteUnflushed($"{Folder}/{notes.Uuid}.json", json, PrivateFile.Mode);
     });
 
     public void Forget(Guid volume) => Try(() => File.Delete($"{Folder}/{volume}.json"));

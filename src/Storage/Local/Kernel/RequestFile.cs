@@ -107,7 +107,10 @@ sealed class RequestFile(string folder, Action<string> note) : IRequestLog
         using var file = new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite);
         // The line break comes first, so that it ends a line that was cut off.
         file.Write(Encoding.UTF8.GetBytes($"\n{line}"));
-        file.Flush(flushes);
+        if (flushes)
+        {
+            FileFlush.ToStorage(file);
+        }
     }
 
     void Rewrite()
