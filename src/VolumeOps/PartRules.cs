@@ -42,7 +42,7 @@ static class PartRules
     public static Refusal RefuseTemplate(VolumeInfo template, string what, bool isLocal)
     {
         var called = template.Alias is { } alias ? $"'{alias}'" : template.Name;
-        var create = $"'spm volume create --parent {Shell.Word(template.Name)}' creates a volume from it";
+        var create = $"'spm disk create NAME --template {Shell.Word(template.Name)}' creates a disk from it";
         var message = isLocal
             ? $"{called} is a template, and templates cannot be {what}. {create}; 'spm template forget {Shell.Word(template.Name)}' "
                 + "removes it."

@@ -35,8 +35,8 @@ static class TemplateVerbs
             [reference], async (pool, parsed, stop) =>
         {
             var fetched = await TerminalProgress.RunAsync("fetching", parsed.GetValue(json), progress => pool.AskAsync(new FetchTemplateRequest(parsed.GetValue(reference)!), progress, stop));
-            Output.Print(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm volume create "
-                + $"--parent {Shell.Word(fetched.Alias ?? fetched.Volume)}' creates a volume from it");
+            Output.Print(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm disk create NAME "
+                + $"--template {Shell.Word(fetched.Alias ?? fetched.Volume)}' creates a disk from it");
         }),
         Verb("forget", "Remove a template from this host. Volumes created from it are kept.", [reference], async (pool, parsed, _) =>
         {

@@ -64,7 +64,7 @@ static class VolumeVerbs
         CompactVerb.Create(),
         Resize(),
         Change("template", "Turn a volume into a template. It becomes permanently read-only.", [], _ => new VolumeChange.MakeTemplate(),
-            volume => $"{DisplayName(volume)} is a template; 'spm volume create --parent {Shell.Word(volume.Volume)}' "
+            volume => $"{DisplayName(volume)} is a template; 'spm disk create NAME --template {Shell.Word(volume.Volume)}' "
                 + "creates a disk from it"),
         Change("rename", "Change the alias of a volume.", [newAlias], parsed => new VolumeChange.Rename(parsed.GetValue(newAlias)!),
             volume => $"renamed {volume.Volume} to '{volume.Alias}'"),
@@ -213,7 +213,11 @@ static class VolumeVerbs
             Description = "for a file domain: move this file on the SPM's host into the domain unchanged, as a volume of the given "
                 + "--format; it must be under a directory listed in /etc/spm/allowed-paths",
         };
-        var parent = new Option<string>("--parent") { Description = "start with the content of this volume and store only the changes (a snapshot, or a disk from a template); the parent becomes read-only" };
+        var parent = new Option<string>("--parent")
+        {
+            Description = "start with this volume's content, and store only the changes; on shared storage the parent becomes read-only, "
+                + "so prefer 'spm disk snapshot' or 'spm disk clone' there",
+        };
         var count = new Option<int?>("--count")
         {
             Description = "create this many volumes, with a number appended to the name: web1, web2 …",
@@ -226,7 +230,7 @@ static class VolumeVerbs
         var flat = new Option<bool>("--flat") { Description = "never part of a chain; for managers that use internal qcow2 snapshots" };
         var unique = new Option<bool>("--unique") { Description = "refuse to create the volume if another volume has its alias" };
         var from = new Option<string>("--from") { Description = "start with a full copy of this volume" };
-        return Verb("create", "Create an empty volume, a snapshot, a disk from a template, or a copy.", [name], writes: true, parsed =>
+        return Verb("create", "Create an empty volume, one that is based on another, or a copy.", [name], writes: true, parsed =>
         {
             if (parsed.GetValue(name) is { } given && parsed.GetValue(alias) is { } other && given != other)
             {
@@ -269,6 +273,7 @@ static class VolumeVerbs
             {
                 await TemplateVerbs.FetchIfElsewhereAsync(pool, origin, asJson, stop);
             }
+            var isOverlay = await ManualOverlay.IsRequestedAsync(pool, asked);
             var across = asked.Source is null ? null : DomainRoute.Current;
             var created = await WithRetryHint(asked.Request!, () => across is { Origin: { } here, Chosen: { } there }
                 ? CommandContext.RunAsync("copying", asJson, stop, context => new DomainPair(context, here.Url, there.Url).CopyAsync(asked))
@@ -277,6 +282,10 @@ static class VolumeVerbs
             if (asked.Flat && created.Flat != true)
             {
                 throw await EarlierSpm.RefusalAsync(pool, $"has no flat volumes and created {created.Volume} as an ordinary one");
+            }
+            if (isOverlay)
+            {
+                await Console.Error.WriteLineAsync(ManualOverlay.Note);
             }
             if (parsed.GetValue(count) is { } all)
             {

@@ -19,8 +19,8 @@ static class GuestDisk
         }
         if (!readOnly && volume.Slot!.Role == VolumeRole.Shared)
         {
-            throw Refusal.Conflict(
-                $"volume {volume.Name} is a read-only template. Create a disk from it with 'spm volume create --parent {volume.Name}'.");
+            throw Refusal.Conflict($"volume {volume.Name} is a read-only template. Create a disk from it with "
+                + $"'spm disk create NAME --template {volume.Name}'.");
         }
         // A parent must stay read-only, because writes to it would show through in all its children.
         return !readOnly && ImageChain.ChildrenOf(volume.Uuid, all) is [var child, ..]

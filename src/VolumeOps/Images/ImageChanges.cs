@@ -32,7 +32,7 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, reporter, stop),
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
                 "only volumes on local storage can be reset on each activation. " +
-                "In this domain, create a new volume with 'spm volume create --parent TEMPLATE'."),
+                "In this domain, create a new disk with 'spm disk create NAME --template TEMPLATE'."),
             VolumeChange.Protect to => DiskProtection.SetAsync(work, volume, to),
             VolumeChange.Set to => new ImageFacts(work).SetAsync(volume, to),
             _ => throw new InvalidOperationException("a closed set of changes"),

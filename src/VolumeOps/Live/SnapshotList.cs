@@ -90,7 +90,7 @@ static class SnapshotList
         return disk.Slot!.Role == VolumeRole.Shared
             ? throw Refusal.Conflict(
                 $"volume {disk.Name} {what}: it is a template and never changes. " +
-                $"Create a disk from it with 'spm volume create --parent {Shell.Word(disk.Name)}'.")
+                $"Create a disk from it with 'spm disk create NAME --template {Shell.Word(disk.Name)}'.")
             : ImageChain.ChildrenOf(disk.Uuid, all) is [var child, ..]
             ? throw Refusal.Conflict(
                 $"volume {disk.Name} {what}: it is the parent of {child.Name} and does not change. " +
