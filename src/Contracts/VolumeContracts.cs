@@ -45,6 +45,10 @@ public sealed record VolumeReply(
     /// </summary>
     public string? Disk { get; init; }
 
+    /// <summary><see cref="Disk"/>, or the image UUID in its absence.</summary>
+    [JsonIgnore]
+    public string DiskId => Disk ?? Image;
+
     /// <summary>
     /// What the volume is: <c>top</c>, <c>named-parent</c>, <c>snapshot</c>, <c>retired</c>, <c>template</c>, <c>guest-record</c> or
     /// <c>unfinished</c>. Null from nodes before version 1.2.0.

@@ -15,7 +15,7 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         {
             return [];
         }
-        var byDisk = (await host.Node().AskAsync(ListVolumesRequest.WithoutSizes)).ToLookup(volume => volume.Disk ?? volume.Image);
+        var byDisk = (await host.Node().AskAsync(ListVolumesRequest.WithoutSizes)).ToLookup(volume => volume.DiskId);
         var alive = (await host.Node().HostsAsync()).Where(one => one.State is "live" or "unknown").Select(one => one.Name).ToHashSet();
         // A host that fails cannot record that. Afterwards it is silent, or fencing or its reboot has released the disks.
         bool IsInterrupted(RegisteredGuest guest, DefinitionReply reply) => reply.State == DefinitionReply.Running

@@ -42,7 +42,7 @@ static class DiskDeleteVerb
     {
         var id = (await call.AskAsync(new GetVolumeRequest(disk.Volume))).Disk ?? disk.Image;
         var others = await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), call.Target.Url);
-        return others.FirstOrDefault(other => other.Volumes.Any(one => one.State == "ready" && (one.Disk ?? one.Image) == id)).Domain;
+        return others.FirstOrDefault(other => other.Volumes.Any(one => one.State == "ready" && one.DiskId == id)).Domain;
     }
 
     static void Confirm(DiskInfoReply disk, string? otherDomain, bool isConfirmed)

@@ -157,7 +157,7 @@ sealed class AttachPlan(
         return [.. UniqueIn(returning).IntersectBy(ids, IdOf)];
     }
 
-    static Guid IdOf(VolumeReply volume) => volume.Guest ?? Guid.Parse(volume.Disk ?? volume.Image);
+    static Guid IdOf(VolumeReply volume) => volume.Guest ?? Guid.Parse(volume.DiskId);
 
     static async Task<TReply> AskAsync<TReply>(HostDomain domain, IPoolRequest<TReply> request)
     {

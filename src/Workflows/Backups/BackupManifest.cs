@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -34,6 +35,10 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
 
     /// <summary>R52: the disk's id, which differs from its image for a branch; null from earlier releases.</summary>
     public string? Disk { get; init; }
+
+    /// <summary><see cref="Disk"/>, or the image UUID in its absence.</summary>
+    [JsonIgnore]
+    public string DiskId => Disk ?? Image;
 
     /// <summary>The disk's top volume; null from earlier releases.</summary>
     public string? Volume { get; init; }
@@ -130,7 +135,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             return text.Length <= LongestBytes
                 && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
-                && Guid.TryParse(read.Image, out var image) && Guid.TryParse(read.Disk ?? read.Image, out var disk)
+                && Guid.TryParse(read.Image, out var image) && Guid.TryParse(read.DiskId, out var disk)
                 && (read.Base is not null || read.Since is null)
                 ? read with { Image = $"{image}", Disk = read.Disk is null ? null : $"{disk}" }
                 : throw Refusal.Damaged($"{path} is not a backup manifest of this version.");

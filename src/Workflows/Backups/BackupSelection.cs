@@ -74,11 +74,11 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
             disk is { IsWrittenHere: true, WatchedAs: not null } && other.Top.ActiveOn is [];
 
         var tops = DisksOf(domains).Where(disk => disk.Top.State == "ready" && VolumePart.IsTop(disk.Top))
-            .ToLookup(disk => disk.Top.Disk ?? disk.Top.Image);
+            .ToLookup(disk => disk.Top.DiskId);
         return
         [
             .. from disk in Chosen.Where(disk => VolumePart.IsTop(disk.Top))
-               from rival in tops[disk.Top.Disk ?? disk.Top.Image].Where(one => one.Url != disk.Url && !Replaces(disk, one)).Take(1)
+               from rival in tops[disk.Top.DiskId].Where(one => one.Url != disk.Url && !Replaces(disk, one)).Take(1)
                select (disk, rival),
         ];
     }
@@ -87,7 +87,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     /// <param name="isComplete">All domains of the host have responded.</param>
     public List<BackupDisk> Doubtful(IReadOnlyList<DomainSurvey> domains, bool isComplete, DoubleMarks marks)
     {
-        static Guid IdOf(BackupDisk disk) => Guid.TryParse(disk.Top.Disk ?? disk.Top.Image, out var id) ? id : Guid.Empty;
+        static Guid IdOf(BackupDisk disk) => Guid.TryParse(disk.Top.DiskId, out var id) ? id : Guid.Empty;
 
         if (!isComplete)
         {
@@ -163,7 +163,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
 
     static bool Matches(string pattern, BackupDisk disk)
     {
-        if (BackupCatalog.IsImage(pattern, disk.Top.Disk ?? disk.Top.Image) || BackupCatalog.IsImage(pattern, disk.Top.Volume))
+        if (BackupCatalog.IsImage(pattern, disk.Top.DiskId) || BackupCatalog.IsImage(pattern, disk.Top.Volume))
         {
             return true;
         }

@@ -69,7 +69,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     async Task<VolumeReply> RecreateAsync(RestoreTarget target, RestorePlan.Recreate plan)
     {
         // R52: a branch returns as an image of its own, under its id.
-        var image = backup.Disk ?? backup.Image;
+        var image = backup.DiskId;
         var request = NewVolume(plan.Alias, backup.Format) with
         {
             Image = image, Flat = backup.Flat == true && !target.IsLocal, Unique = alias is not null,

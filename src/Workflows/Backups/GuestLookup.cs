@@ -51,7 +51,7 @@ static class GuestLookup
     /// <remarks>A path that an earlier release made may have the UUID of a former top, and that of a branch also has its image.</remarks>
     static UsedDiskReply Find(string target, string source, IReadOnlyList<DiskSummary> disks)
     {
-        static string IdOf(DiskSummary disk) => disk.Top.Disk ?? disk.Top.Image;
+        static string IdOf(DiskSummary disk) => disk.Top.DiskId;
         bool HasVolume(DiskSummary disk) =>
             disk.Snapshots.Where(one => one.Disk == IdOf(disk)).Append(disk.Top).Any(one => source.Contains(one.Volume));
 

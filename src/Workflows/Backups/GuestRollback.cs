@@ -133,10 +133,10 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
     BackupManifest WithSuccessor(BackupManifest backup, DefinitionReply guest)
     {
         var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
-        var successor = tops.Find(top => top.Alias is not null && top.Alias == backup.Alias && guest.Disks.Contains(top.Disk ?? top.Image)
+        var successor = tops.Find(top => top.Alias is not null && top.Alias == backup.Alias && guest.Disks.Contains(top.DiskId)
             && !archive.Disks.Any(disk => source.ManifestOf(disk)!.IsOf(top)));
         // A look at the backup under another name may have taken the lost disk's id.
-        var hasOriginal = tops.Exists(top => backup.IsOf(top) && guest.Disks.Contains(top.Disk ?? top.Image));
+        var hasOriginal = tops.Exists(top => backup.IsOf(top) && guest.Disks.Contains(top.DiskId));
         if (successor is null || hasOriginal)
         {
             return backup;
@@ -189,7 +189,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         // An interrupted replacement leaves the disk's snapshots without a top.
         var backup = source.ManifestOf(disk)!;
         return domains.Find(domain => RestorePlan.HeirOf(backup, domain.Volumes) is not null)
-            ?? domains.Find(domain => domain.Volumes.Any(volume => volume.Image == (backup.Disk ?? backup.Image)))
+            ?? domains.Find(domain => domain.Volumes.Any(volume => volume.Image == backup.DiskId))
             ?? domains.Find(domain => url is null && domain.Domain.Domain == backup.Domain) ?? domains[0];
     }
 
@@ -232,7 +232,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         var after = (await node.StepAsync(new(DefinitionAction.EndRollback, uuid, Data: data))).Guest!;
         foreach (var id in before.Disks.Except(after.Disks))
         {
-            var alias = volumes.Find(volume => (volume.Disk ?? volume.Image) == id && VolumePart.IsTop(volume))?.Alias;
+            var alias = volumes.Find(volume => volume.DiskId == id && VolumePart.IsTop(volume))?.Alias;
             context.Note($"the disk '{alias ?? id}' is not part of the backup, so it is detached from the guest, and stays in the pool");
         }
         return after;

@@ -64,7 +64,7 @@ abstract record RestorePlan
             return $"'{there.Alias ?? there.Volume}' has the original's image UUID";
         }
         // Guests address a snapshot by its volume's UUID. That of a branch's first volume is also the branch's id.
-        var id = backup.Disk ?? backup.Image;
+        var id = backup.DiskId;
         if (volumes.Find(one => one.Volume == id && one.Image != id) is { } left)
         {
             var isLeftOver = left.Part == VolumePart.Retired && volumes.TrueForAll(one => one.Parent != id);
@@ -82,7 +82,7 @@ abstract record RestorePlan
         var leavesNameFree = alias is not null && alias != backup.Alias;
         bool CanReturn(VolumeReply layer) => layer.Part switch
         {
-            VolumePart.Retired when layer.Snapshot == true => leavesNameFree && layer.Image == (backup.Disk ?? backup.Image),
+            VolumePart.Retired when layer.Snapshot == true => leavesNameFree && layer.Image == backup.DiskId,
             VolumePart.Retired => layer.Alias?.Contains('@', StringComparison.Ordinal) != true,
             var part => part == VolumePart.NamedParent,
         };
@@ -146,7 +146,7 @@ abstract record RestorePlan
         /// <returns>Null if the volume needs a new UUID.</returns>
         public string? FormerUuid(BackupManifest backup, bool isLocal)
         {
-            var id = backup.Disk ?? backup.Image;
+            var id = backup.DiskId;
             // R52: the UUID of a branch's volume can be the id of another disk.
             if (!isLocal && (backup.Volume == id || backup.Image != id))
             {
