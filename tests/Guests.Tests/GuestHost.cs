@@ -238,6 +238,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             _ => Qemu!, new TaskNotes(directory, node.Log), node.Clock, node.Log)
         {
             Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
+            Libvirt = Libvirt,
         };
         var tasks = new GuestTasks(live, _ => false, ended => world.After(0, () =>
         {

@@ -1,5 +1,7 @@
+using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Libvirt;
 
 namespace OvirtSpm.Guests.Tests;
 
@@ -16,6 +18,18 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public bool IsReachable { get; set; }
 
+    public string Root => root;
+
+    public bool CanReadFiles => true;
+
+    /// <summary>libvirt's message if it refuses to plug a disk into the running guest.</summary>
+    public string? PlugError { get; set; }
+
+    /// <summary>The running guest ignores requests to release a disk.</summary>
+    public bool KeepsDisks { get; set; }
+
+    public bool IsFrozen { get; private set; }
+
     public DomainXml? Running { get; private set; }
 
     public IReadOnlyCollection<DomainXml> Defined => defined.Values;
@@ -25,7 +39,13 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task<DomainXml> DefinitionAsync(string guest) => Task.FromResult(DomainXml.Parse($"{Find(guest).Root}"));
 
-    public Task<DomainXml> CurrentAsync(Guid guest) => Running?.Uuid == guest ? Task.FromResult(Running) : DefinitionAsync($"{guest}");
+    public async Task<DomainXml?> StoredAsync(Guid guest) =>
+        Defined.Any(domain => domain.Uuid == guest) ? await DefinitionAsync($"{guest}") : null;
+
+    public Task<DomainXml> CurrentAsync(string guest) =>
+        Running is { } running && Names(running, guest) ? Task.FromResult(running) : DefinitionAsync(guest);
+
+    public Task<bool> HasManagedSaveAsync(Guid guest) => Task.FromResult(LibvirtFiles.Saved(root).Exists(saved => saved.Uuid == guest));
 
     public Task DefineAsync(DomainXml domain)
     {
@@ -39,8 +59,49 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         return world.StepAsync("libvirt undefines a domain");
     }
 
-    public Task MarkAsync(Guid guest, bool isLive, string? revision) =>
-        isLive ? Task.CompletedTask : DefineAsync(PortableXml.Edit(Find($"{guest}"), copy => PortableXml.SetRevision(copy, revision)));
+    public Task StartAsync(Guid guest) => throw new NotSupportedException("A test starts a guest through GuestSite, which calls the hook.");
+
+    public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content) =>
+        ChangeAsync(guest, part, domain => PortableXml.SetMetadata(domain, entry, content));
+
+    public Task AttachAsync(Guid guest, DomainPart part, XElement disk)
+    {
+        RefusePlug(part);
+        return ChangeAsync(guest, part, domain => domain.Root.Element("devices")!.Add(new XElement(disk)));
+    }
+
+    public Task UpdateAsync(Guid guest, DomainPart part, XElement disk)
+    {
+        RefusePlug(part);
+        return ChangeAsync(guest, part, domain => DriveOf(domain, new DomainDisk(disk).Target).ReplaceWith(new XElement(disk)));
+    }
+
+    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive)
+    {
+        if (part == DomainPart.Running && KeepsDisks)
+        {
+            return Task.CompletedTask;
+        }
+        return drive.IsCdrom
+            ? ChangeAsync(guest, part, domain => DriveOf(domain, drive.Target).Elements("source").Remove())
+            : ChangeAsync(guest, part, domain => DriveOf(domain, drive.Target).Remove());
+    }
+
+    public Task MirrorAsync(Guid guest, string target, XElement copy) => throw new NotSupportedException("Block jobs need QEMU.");
+
+    public Task PivotAsync(Guid guest, string target) => throw new NotSupportedException("Block jobs need QEMU.");
+
+    public Task FreezeAsync(Guid guest)
+    {
+        IsFrozen = true;
+        return Task.CompletedTask;
+    }
+
+    public Task ThawAsync(Guid guest)
+    {
+        IsFrozen = false;
+        return Task.CompletedTask;
+    }
 
     public void Define(DomainXml domain)
     {
@@ -83,6 +144,31 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         File.WriteAllText(file, text);
     }
 
+    static bool Names(DomainXml domain, string guest) => domain.Name == guest || $"{domain.Uuid}" == guest;
+
+    static XElement DriveOf(DomainXml domain, string target) => domain.Disks.Single(disk => disk.Target == target).Element;
+
+    void RefusePlug(DomainPart part)
+    {
+        if (part == DomainPart.Running && PlugError is not null)
+        {
+            throw Refusal.Conflict($"virsh refused: {PlugError}");
+        }
+    }
+
+    Task ChangeAsync(Guid guest, DomainPart part, Action<DomainXml> change)
+    {
+        if (part == DomainPart.Stored)
+        {
+            return DefineAsync(PortableXml.Edit(Find($"{guest}"), change));
+        }
+        if (Running?.Uuid == guest)
+        {
+            Run(PortableXml.Edit(Running, change));
+        }
+        return Task.CompletedTask;
+    }
+
     DomainXml Find(string guest)
     {
         // virsh tries an id before a name.
@@ -90,7 +176,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         {
             return Running;
         }
-        return Defined.FirstOrDefault(domain => domain.Name == guest || $"{domain.Uuid}" == guest)
+        return Defined.FirstOrDefault(domain => Names(domain, guest))
             ?? throw Refusal.Conflict($"virsh refused: failed to get domain '{guest}'");
     }
 }

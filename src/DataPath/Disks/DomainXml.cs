@@ -16,6 +16,9 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
 
     public bool IsRunning => Root.Attribute("id") is not null;
 
+    public bool HasConnectedAgent => Root.Elements("devices").Elements("channel").Elements("target")
+        .Any(target => (string?)target.Attribute("name") == "org.qemu.guest_agent.0" && (string?)target.Attribute("state") == "connected");
+
     public string Machine => (string?)Root.Element("os")?.Element("type")?.Attribute("machine") ?? "";
 
     /// <exception cref="Refusal">The text is not the XML of a libvirt domain.</exception>

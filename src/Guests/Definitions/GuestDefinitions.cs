@@ -62,7 +62,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         {
             if (!folder.HasProcess(defined.Name))
             {
-                await Virsh.RunAsync("start", $"{defined.Uuid}");
+                await host.Libvirt.StartAsync(defined.Uuid);
                 defined = runs.NotesOf(defined.Uuid).AddTo(defined);
             }
         }

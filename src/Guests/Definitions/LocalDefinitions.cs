@@ -44,7 +44,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         {
             return null;
         }
-        return await sources.MakePortableAsync(await folder.Libvirt.CurrentAsync(guest.Uuid));
+        return await sources.MakePortableAsync(await folder.Libvirt.CurrentAsync($"{guest.Uuid}"));
     }
 
     /// <returns>This host's definition if it has unsaved edits of the current revision.</returns>
@@ -111,7 +111,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         return last.IsEdited;
     }
 
-    List<DomainXml> Definitions() => LibvirtFiles.In($"{folder.Root}/etc/libvirt/qemu", "*.xml");
+    List<DomainXml> Definitions() => LibvirtFiles.In(LibvirtFiles.DefinitionFolder(folder.Root), "*.xml");
 
     static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DomainDisks.EndsWithUuid(top.Path)
         && disk.Layers.Any(layer => DomainDisks.EndsWithUuid(layer.Path));

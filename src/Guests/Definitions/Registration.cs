@@ -1,3 +1,5 @@
+using OvirtSpm.Guests.Libvirt;
+
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Creates, changes and removes the stored definitions. Repeating an interrupted request completes it.</summary>
@@ -52,7 +54,7 @@ sealed class Registration(
         }
         else if (step.Xml is null)
         {
-            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: true, guest.Valid.Revision);
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Running, PortableXml.Mark, guest.Valid.Revision);
         }
         return notes.AddTo(guest.Describe());
     }
@@ -79,7 +81,7 @@ sealed class Registration(
                 await runs.UnregisterAsync(guest, defined, notes);
             }
             await TryPinNvramAsync(defined, notes);
-            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: false, null);
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Stored, PortableXml.Mark, null);
         }
         await store.DeleteAsync(guest);
         runs.Close(guest.Uuid);
@@ -126,7 +128,8 @@ sealed class Registration(
         if (PortableXml.RevisionOf(domain) == before)
         {
             var isPersistent = File.Exists(folder.DefinitionOf(guest.Name));
-            await folder.Libvirt.MarkAsync(guest.Uuid, isLive: !isPersistent, guest.Valid.Revision);
+            var part = isPersistent ? DomainPart.Stored : DomainPart.Running;
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, part, PortableXml.Mark, guest.Valid.Revision);
             if (before != guest.Valid.Revision)
             {
                 local.ForgetAccepted(guest);

@@ -52,7 +52,7 @@ sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks)
         {
             if (start.IsWanted)
             {
-                await Virsh.RunAsync("start", $"{start.Domain.Uuid}");
+                await host.Libvirt.StartAsync(start.Domain.Uuid);
                 host.Log.Info($"started guest '{start.Domain.Name}', which was waiting for this node");
             }
         }

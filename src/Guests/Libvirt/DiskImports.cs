@@ -17,7 +17,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
             return;
         }
         var all = await host.Volumes.ReadAsync();
-        var domain = await Virsh.CurrentAsync(request.Domain ?? "");
+        var domain = await host.Libvirt.CurrentAsync(request.Domain ?? "");
         var tops = (request.Volumes ?? throw Refusal.Invalid("'volumes' is missing.")).ToDictionary(
             one => one.Key, one => GuestDisk.Usable(VolumeLookup.FindDisk(one.Value ?? "", all), readOnly: false, all));
         var pairs = domain.Disks.Where(disk => disk.Layers.Count > 0 && tops.ContainsKey(disk.Target))
@@ -53,7 +53,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
                 host.QemuAccess.Admit(layer);
             }
             var copy = LibvirtDisk.Target(layer.IsSocket ? layer : layer with { Path = host.Links.PathOf(link) });
-            await Virsh.RunAsync("blockcopy", $"{domain.Uuid}", copy, disk.Target, "--reuse-external", "--transient-job", "--xml");
+            await host.Libvirt.MirrorAsync(domain.Uuid, disk.Target, copy);
         }
     }
 
@@ -67,7 +67,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         }
         foreach (var (disk, _) in pending)
         {
-            await Virsh.RunAsync("blockjob", $"{domain.Uuid}", disk.Target, "--pivot");
+            await host.Libvirt.PivotAsync(domain.Uuid, disk.Target);
         }
         await editor.RedefineAsync(domain.Uuid, pairs.ToDictionary(pair => pair.Disk.Target, pair => pair.Top), all);
         foreach (var (_, top) in pairs)
@@ -78,13 +78,13 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
 
     async Task DefineAsync(DomainXml domain, Dictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
-        var before = await Virsh.DefinitionAsync(domain.Uuid);
+        var before = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
         await editor.RedefineAsync(domain.Uuid, tops, all);
         // A guest that started just before the new definition is writing to the old files.
-        if (await Virsh.CurrentAsync($"{domain.Uuid}") is { IsRunning: true } started
+        if (await host.Libvirt.CurrentAsync($"{domain.Uuid}") is { IsRunning: true } started
             && started.Disks.Any(disk => tops.ContainsKey(disk.Target) && host.VolumeAt(disk.Layers[0].Path) is null))
         {
-            await Virsh.DefineAsync(before);
+            await host.Libvirt.DefineAsync(before);
             throw Changed(domain);
         }
     }

@@ -18,8 +18,7 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 {
     const string NamespacePrefix = SavedGuests.NamespacePrefix + "drive:";
 
-    static readonly string[] Folders = ["/etc/libvirt/qemu", "/run/libvirt/qemu"];
-
+    readonly string[] folders = [LibvirtFiles.DefinitionFolder(host.Libvirt.Root), LibvirtFiles.RunningFolder(host.Libvirt.Root)];
     readonly SemaphoreSlim writing = new(1);
     DateTime[] examined = [];
 
@@ -52,12 +51,12 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     /// <summary>Records the sources that users, libvirt or an earlier version have written since the last call.</summary>
     public async Task RecordAllAsync()
     {
-        var modified = Array.ConvertAll(Folders, Directory.GetLastWriteTimeUtc);
+        var modified = Array.ConvertAll(folders, Directory.GetLastWriteTimeUtc);
         if (modified.SequenceEqual(examined))
         {
             return;
         }
-        var outdated = Folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml"))
+        var outdated = folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml"))
             .Where(domain => Unrecorded(domain, null).Any() || Leftovers(domain).Any());
         foreach (var domain in outdated.Select(one => one.Uuid).Distinct())
         {
@@ -81,9 +80,9 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
         await writing.WaitAsync();
         try
         {
-            var current = await Virsh.CurrentAsync($"{domain}");
+            var current = await host.Libvirt.CurrentAsync($"{domain}");
             await WriteAsync(current, attached);
-            if (current.IsRunning && await Virsh.StoredAsync(domain) is { } stored)
+            if (current.IsRunning && await host.Libvirt.StoredAsync(domain) is { } stored)
             {
                 await WriteAsync(stored, attached);
             }
@@ -101,9 +100,6 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     static IEnumerable<XName> Leftovers(DomainXml domain) => domain.Root.Elements("metadata").Elements().Select(entry => entry.Name)
         .Where(name => name.NamespaceName.StartsWith(NamespacePrefix, StringComparison.Ordinal))
         .Except(domain.Disks.Where(disk => IdOf(disk) is not null).Select(NameOf));
-
-    static Task<string> ChangeAsync(DomainXml domain, XName entry, params string[] change) =>
-        Virsh.RunAsync("metadata", $"{domain.Uuid}", [domain.IsRunning ? "--live" : "--config", "--uri", entry.NamespaceName, .. change]);
 
     static XElement? EntryOf(DomainDisk disk, XName name) =>
         disk.Element.Ancestors("domain").Elements("metadata").Elements(name).FirstOrDefault();
@@ -131,17 +127,17 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 
     async Task WriteAsync(DomainXml domain, string? attached)
     {
+        var part = domain.IsRunning ? DomainPart.Running : DomainPart.Stored;
         foreach (var entry in Leftovers(domain))
         {
-            await ChangeAsync(domain, entry, "--remove");
+            await host.Libvirt.SetMetadataAsync(domain.Uuid, part, entry, null);
         }
         IReadOnlyList<VolumeInfo>? all = null;
         foreach (var disk in Unrecorded(domain, attached))
         {
             if (PresentIdOf(disk.Ids.First(), all ??= await host.Volumes.ReadAsync()) is { } id)
             {
-                var name = NameOf(disk.Xml);
-                await ChangeAsync(domain, name, "--key", "spm", $"--set={new XElement(name.LocalName, AttributesOf(disk.Xml, id))}");
+                await host.Libvirt.SetMetadataAsync(domain.Uuid, part, NameOf(disk.Xml), AttributesOf(disk.Xml, id));
             }
         }
     }

@@ -20,8 +20,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var all = await host.Volumes.ReadAsync();
         var onlyReads = request.ReadOnly || request.Cdrom;
         var top = GuestDisk.Usable(VolumeLookup.FindDisk(request.Disk ?? "", all, onlyReads), onlyReads, all);
-        var live = await Virsh.CurrentAsync(request.Domain ?? "");
-        var stored = await Virsh.StoredAsync(live.Uuid);
+        var live = await host.Libvirt.CurrentAsync(request.Domain ?? "");
+        var stored = await host.Libvirt.StoredAsync(live.Uuid);
         var map = DiskMap.Of(all);
         DomainDisk? Same(DomainXml? domain) =>
             domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all, map)?.Uuid == top.Uuid)?.Xml;
@@ -47,7 +47,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         {
             var element = plugged is null ? fresh : Renewed(plugged, fresh);
             await attach(live, poolDisks.Of(live with { Disks = [new DomainDisk(element)] })[0], () =>
-                Virsh.RunAsync(plugged is null ? "attach-device" : "update-device", $"{live.Uuid}", element, "--live", "--file"));
+                plugged is null ? host.Libvirt.AttachAsync(live.Uuid, DomainPart.Running, element)
+                : host.Libvirt.UpdateAsync(live.Uuid, DomainPart.Running, element));
         }
         else if (isLive && !live.HasOwnMonitor)
         {
@@ -56,7 +57,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         if (stored is not null)
         {
             await (defined is not null ? StoreAsync(stored, Renewed(defined, fresh))
-                : Virsh.RunAsync("attach-device", $"{live.Uuid}", fresh, "--config", "--file"));
+                : host.Libvirt.AttachAsync(live.Uuid, DomainPart.Stored, fresh));
         }
         var target = new DomainDisk(fresh).Target;
         if (host.Volumes.Present(top).IsSocket)
@@ -72,8 +73,8 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     public async Task<PlugDiskReply> UnplugAsync(UnplugDiskRequest request, Func<PlugDiskReply, Task> follow, Func<Task> release)
     {
         var (all, reference) = (await host.Volumes.ReadAsync(), (request.Disk ?? "").Trim());
-        var live = await Virsh.CurrentAsync(request.Domain ?? "");
-        var stored = await Virsh.StoredAsync(live.Uuid);
+        var live = await host.Libvirt.CurrentAsync(request.Domain ?? "");
+        var stored = await host.Libvirt.StoredAsync(live.Uuid);
         var isTarget = live.Disks.Concat(stored?.Disks ?? []).Any(disk => disk.Target == reference)
             && all.All(one => one.Alias != reference);
         var top = isTarget ? null : VolumeLookup.FindDisk(reference, all);
@@ -82,23 +83,19 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
 
         var found = In(live) ?? In(stored) ?? throw Refusal.NotFound(
             $"domain '{live.Name}' has no disk '{reference}' of this pool. 'virsh domblklist' shows its disks.");
-        if (found.Above > 0 || await Virsh.HasManagedSaveAsync(live.Uuid))
+        if (found.Above > 0 || await host.Libvirt.HasManagedSaveAsync(live.Uuid))
         {
             throw Refusal.Conflict(found.Above > 0 ? $"{found.Xml.Target} has an external snapshot. {MergeAdvice}"
                 : $"domain '{live.Name}' is saved, and needs the disk to resume. Start it first.");
         }
-        Task RemoveAsync(DomainDisk disk, string scope) => disk.IsCdrom
-            ? Virsh.RunAsync("change-media", $"{live.Uuid}", disk.Target, "--eject", scope)
-            : Virsh.RunAsync("detach-disk", $"{live.Uuid}", disk.Target, scope);
-
-        await (In(stored) is { } defined ? RemoveAsync(defined.Xml, "--config") : Task.CompletedTask);
+        await (In(stored) is { } defined ? host.Libvirt.DetachAsync(live.Uuid, DomainPart.Stored, defined.Xml) : Task.CompletedTask);
         var removed = new PlugDiskReply(live.Name, found.Xml.Target, Live: false);
         await (stored is null ? Task.CompletedTask : follow(removed));
         if (live.IsRunning && In(live) is { } plugged)
         {
-            await RemoveAsync(plugged.Xml, "--live");
+            await host.Libvirt.DetachAsync(live.Uuid, DomainPart.Running, plugged.Xml);
             // libvirt reports success after 5 s, whether or not the guest has reacted.
-            if (In(await Virsh.CurrentAsync($"{live.Uuid}")) is not null)
+            if (In(await host.Libvirt.CurrentAsync($"{live.Uuid}")) is not null)
             {
                 throw Refusal.Conflict($"the guest has not released {plugged.Xml.Target} yet. The disk was removed from its definition, "
                     + "and is detached when the guest releases it or stops.");
@@ -118,7 +115,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// </summary>
     public async Task RestoreAsync(Guid domain)
     {
-        if (await Virsh.StoredAsync(domain) is not { } stored)
+        if (await host.Libvirt.StoredAsync(domain) is not { } stored)
         {
             // A transient domain no longer exists if its guest has stopped during the task.
             await Metadata.RecordAsync(domain).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -134,7 +131,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
         // libvirt also rewrites a disk that is writable now, but read-only from the next start on.
         var readOnly = poolDisks.Of(stored).Where(disk => disk is { Above: 0, Xml: { ReadOnly: true, IsCdrom: false } }).ToList();
-        var written = readOnly is [] ? [] : poolDisks.Of(await Virsh.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
+        var written = readOnly is [] ? [] : poolDisks.Of(await host.Libvirt.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
         foreach (var disk in readOnly)
         {
             if (DomainDisks.TopOf(disk, all) is { } top && written.Any(one => DomainDisks.TopOf(one, all) == top))
@@ -182,9 +179,10 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         IEnumerable<DomainDisk> Following(DomainXml domain) => domain.Disks.Where(disk => FollowsMove(disk, top, disks));
 
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
-        foreach (var domain in LibvirtFiles.In("/etc/libvirt/qemu", "*.xml").Where(domain => Following(domain).Any()))
+        var folder = LibvirtFiles.DefinitionFolder(host.Libvirt.Root);
+        foreach (var domain in LibvirtFiles.In(folder, "*.xml").Where(domain => Following(domain).Any()))
         {
-            if (await Virsh.StoredAsync(domain.Uuid) is not { } stored)
+            if (await host.Libvirt.StoredAsync(domain.Uuid) is not { } stored)
             {
                 continue;
             }
@@ -209,7 +207,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     /// <param name="tops">The new top volumes, by target device name.</param>
     public async Task RedefineAsync(Guid domain, IReadOnlyDictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
-        var stored = await Virsh.DefinitionAsync(domain);
+        var stored = await host.Libvirt.DefinitionAsync($"{domain}");
         foreach (var disk in stored.Disks.Where(disk => tops.ContainsKey(disk.Target)))
         {
             // The running guest may be on a socket only because of its cache mode, which the definition corrects.
@@ -217,7 +215,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             var element = Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null));
             DiskMetadata.Replace(stored, disk, element, DiskMap.Of(all).AddressOf(top));
         }
-        await Virsh.DefineAsync(stored);
+        await host.Libvirt.DefineAsync(stored);
     }
 
     /// <summary>An existing drive keeps its device type. Only a disk in a stored definition can change its access mode.</summary>
@@ -261,8 +259,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
     }
 
-    public static Task<string> StoreAsync(DomainXml stored, XElement disk) =>
-        Virsh.RunAsync("update-device", $"{stored.Uuid}", disk, "--config", "--file");
+    public Task StoreAsync(DomainXml stored, XElement disk) => host.Libvirt.UpdateAsync(stored.Uuid, DomainPart.Stored, disk);
 
     /// <summary>The old element with the new one's source, so that the guest sees the same device.</summary>
     static XElement Renewed(DomainDisk old, XElement fresh, bool keepsOptions = false)

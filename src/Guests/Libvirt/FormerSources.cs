@@ -12,15 +12,14 @@ namespace OvirtSpm.Guests.Libvirt;
 /// </remarks>
 sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor editor, GuestDefinitions registered)
 {
-    const string Folder = "/etc/libvirt/qemu";
-
+    readonly string folder = LibvirtFiles.DefinitionFolder(host.Libvirt.Root);
     DateTime examined;
 
     /// <summary>Does nothing unless a definition has changed since the last call.</summary>
     public async Task ReplaceAsync()
     {
-        var modified = Directory.GetLastWriteTimeUtc(Folder);
-        if (modified == examined || LibvirtFiles.In(Folder, "*.xml") is not [_, ..] definitions)
+        var modified = Directory.GetLastWriteTimeUtc(folder);
+        if (modified == examined || LibvirtFiles.In(folder, "*.xml") is not [_, ..] definitions)
         {
             return;
         }
@@ -50,10 +49,10 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
         {
             return;
         }
-        var stored = await Virsh.DefinitionAsync(domain.Uuid);
+        var stored = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
         foreach (var element in CorrectionsOf(stored, record, all, map))
         {
-            await DomainEditor.StoreAsync(stored, element);
+            await editor.StoreAsync(stored, element);
         }
     }
 

@@ -9,12 +9,27 @@ static class LibvirtFiles
     const int LongestXmlBytes = 4 << 20;
 
     /// <param name="root">The prefix of libvirt's paths.</param>
+    public static string DefinitionFolder(string root) => $"{root}/etc/libvirt/qemu";
+
+    /// <inheritdoc cref="DefinitionFolder"/>
+    public static string RunningFolder(string root) => $"{root}/run/libvirt/qemu";
+
+    public static string PidFile(string root, string? guest) => $"{RunningFolder(root)}/{guest}.pid";
+
+    /// <returns>The process id of the guest's QEMU; null if libvirt has recorded none.</returns>
+    public static int? PidOf(string root, string? guest)
+    {
+        var file = PidFile(root, guest);
+        return File.Exists(file) && int.TryParse(File.ReadAllText(file), out var pid) ? pid : null;
+    }
+
+    /// <param name="root">The prefix of libvirt's paths.</param>
     /// <returns>A domain's definition, and after it the XML with which it runs or was saved, each with that state.</returns>
     public static List<(DomainXml Domain, string State)> Read(string root) =>
     [
-        .. In($"{root}/etc/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Defined)),
+        .. In(DefinitionFolder(root), "*.xml").Select(domain => (domain, GuestUserReply.Defined)),
         .. Saved(root).Select(domain => (domain, GuestUserReply.Saved)),
-        .. In($"{root}/run/libvirt/qemu", "*.xml").Select(domain => (domain, GuestUserReply.Running)),
+        .. In(RunningFolder(root), "*.xml").Select(domain => (domain, GuestUserReply.Running)),
     ];
 
     /// <summary>The domains that have a managed save.</summary>

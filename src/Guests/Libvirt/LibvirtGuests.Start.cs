@@ -32,7 +32,7 @@ sealed partial class LibvirtGuests
 
     Task ConvertEarlierSavesAsync()
     {
-        var saves = new Lazy<List<DomainXml>>(() => Environment.IsPrivilegedProcess ? LibvirtFiles.Saved("") : []);
+        var saves = new Lazy<List<DomainXml>>(() => host.Libvirt.CanReadFiles ? LibvirtFiles.Saved(host.Libvirt.Root) : []);
         return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest)
             .SelectMany(domain => saved.FindDisks(domain, poolDisks.Of(domain).Where(disk => disk.Xml.ReadOnly), all))
             .Select(one => one.Top).OfType<VolumeInfo>());

@@ -26,7 +26,7 @@ sealed partial class LibvirtGuests
     /// <summary>A snapshot that is also below another of the guest's disks stays open, so no poll shows that it was unplugged.</summary>
     async Task ReleaseBackingLayersAsync(string domain)
     {
-        var running = await Virsh.CurrentAsync(domain);
+        var running = await host.Libvirt.CurrentAsync(domain);
         var (all, guest) = (await host.Volumes.ReadAsync(), LibvirtAddress.Of(running.Uuid));
         var tops = poolDisks.Of(running).Select(disk => DomainDisks.TopOf(disk, all)).OfType<VolumeInfo>().ToList();
         var below = tops.SelectMany(top => SnapshotList.ChainOf(top, all)).Select(layer => layer.Uuid).Except(tops.Select(top => top.Uuid));

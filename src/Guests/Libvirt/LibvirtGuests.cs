@@ -197,7 +197,7 @@ sealed partial class LibvirtGuests(
 
         async Task KeepPathsAsync()
         {
-            if (File.Exists(PoolDefinition))
+            if (File.Exists(host.Libvirt.Root + PoolDefinition))
             {
                 await PublishAsync();
             }
@@ -210,7 +210,7 @@ sealed partial class LibvirtGuests(
                 await ConvertEarlierSavesAsync();
                 hasConvertedSaves = true;
             }
-            if (Environment.IsPrivilegedProcess)
+            if (host.Libvirt.CanReadFiles)
             {
                 await TryAsync(formerSources.ReplaceAsync, TimeSpan.Zero);
                 await editor.Metadata.RecordAllAsync();
@@ -300,10 +300,9 @@ sealed partial class LibvirtGuests(
         }
     }
 
-    static string PidFileOf(string? guest) => $"/run/libvirt/qemu/{guest}.pid";
+    string PidFileOf(string? guest) => LibvirtFiles.PidFile(host.Libvirt.Root, guest);
 
-    public static int? PidOf(string? guest) =>
-        File.Exists(PidFileOf(guest)) && int.TryParse(File.ReadAllText(PidFileOf(guest)), out var pid) ? pid : null;
+    int? PidOf(string? guest) => LibvirtFiles.PidOf(host.Libvirt.Root, guest);
 
     GuestWatch Watch(string guest, string name)
     {

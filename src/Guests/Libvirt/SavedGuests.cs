@@ -44,7 +44,7 @@ sealed class SavedGuests(LiveHost host, string folder)
         var run = Update(domain, last => last is { HasEnded: false } ? last : new Run($"{Guid.NewGuid()}", []))!;
         if (!run.IsMarked)
         {
-            await Virsh.RunAsync("metadata", $"{domain}", "--live", "--uri", $"{Namespace}", "--key", "spm", $"--set=<run>{run.Id}</run>");
+            await host.Libvirt.SetMetadataAsync(domain, DomainPart.Running, Namespace + "run", run.Id);
             Update(domain, now => now?.Id == run.Id ? now with { IsMarked = true } : now);
         }
     }

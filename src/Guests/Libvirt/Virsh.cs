@@ -26,11 +26,6 @@ static class Virsh
     /// <summary>The XML of the running guest, or the definition of a stopped one.</summary>
     public static async Task<DomainXml> CurrentAsync(string domain) => DomainXml.Parse(await RunAsync("dumpxml", domain));
 
-    /// <returns>Null for a transient domain.</returns>
-    public static async Task<DomainXml?> StoredAsync(Guid domain) =>
-        (await ListPersistentAsync()).Contains($"{domain}", StringComparison.Ordinal)
-            ? DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive")) : null;
-
     /// <summary>Reads the stored definition including its passwords, so that redefining the domain from it loses nothing.</summary>
     public static async Task<DomainXml> DefinitionAsync(Guid domain) =>
         DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive", "--security-info"));

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using System.Xml.Linq;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -6,6 +6,10 @@ namespace OvirtSpm.Guests.Libvirt;
 sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 {
     public bool IsReachable => mayUseLibvirt && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
+
+    public string Root => "";
+
+    public bool CanReadFiles => Environment.IsPrivilegedProcess;
 
     public async Task<IReadOnlyList<string>> NamesAndUuidsAsync()
     {
@@ -16,16 +20,46 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     public async Task<DomainXml> DefinitionAsync(string guest) =>
         DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--inactive", "--security-info"));
 
-    public async Task<DomainXml> CurrentAsync(Guid guest) =>
-        DomainXml.Parse(await Virsh.RunAsync("dumpxml", $"{guest}", "--security-info"));
+    public async Task<DomainXml?> StoredAsync(Guid guest)
+    {
+        var persistent = await Virsh.ListPersistentAsync();
+        return persistent.Contains($"{guest}", StringComparison.Ordinal) ? await DefinitionAsync($"{guest}") : null;
+    }
+
+    public async Task<DomainXml> CurrentAsync(string guest) => DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--security-info"));
+
+    public Task<bool> HasManagedSaveAsync(Guid guest) => Virsh.HasManagedSaveAsync(guest);
 
     public Task DefineAsync(DomainXml domain) => Virsh.DefineAsync(domain);
 
     public Task UndefineAsync(Guid guest) => Virsh.RunAsync("undefine", $"{guest}", "--keep-nvram");
 
-    public Task MarkAsync(Guid guest, bool isLive, string? revision) => Virsh.RunAsync("metadata", $"{guest}",
-    [
-        isLive ? "--live" : "--config", "--uri", PortableXml.Mark.NamespaceName,
-        .. revision is null ? ["--remove"] : new[] { "--key", "spm", $"--set=<revision>{revision}</revision>" },
-    ]);
+    public Task StartAsync(Guid guest) => Virsh.RunAsync("start", $"{guest}");
+
+    public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content)
+    {
+        string[] change = content is null ? ["--remove"] : ["--key", "spm", $"--set={new XElement(entry.LocalName, content)}"];
+        return Virsh.RunAsync("metadata", $"{guest}", [OptionOf(part), "--uri", entry.NamespaceName, .. change]);
+    }
+
+    public Task AttachAsync(Guid guest, DomainPart part, XElement disk) =>
+        Virsh.RunAsync("attach-device", $"{guest}", disk, OptionOf(part), "--file");
+
+    public Task UpdateAsync(Guid guest, DomainPart part, XElement disk) =>
+        Virsh.RunAsync("update-device", $"{guest}", disk, OptionOf(part), "--file");
+
+    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => drive.IsCdrom
+        ? Virsh.RunAsync("change-media", $"{guest}", drive.Target, "--eject", OptionOf(part))
+        : Virsh.RunAsync("detach-disk", $"{guest}", drive.Target, OptionOf(part));
+
+    public Task MirrorAsync(Guid guest, string target, XElement copy) =>
+        Virsh.RunAsync("blockcopy", $"{guest}", copy, target, "--reuse-external", "--transient-job", "--xml");
+
+    public Task PivotAsync(Guid guest, string target) => Virsh.RunAsync("blockjob", $"{guest}", target, "--pivot");
+
+    public Task FreezeAsync(Guid guest) => Virsh.RunAsync("domfsfreeze", $"{guest}");
+
+    public Task ThawAsync(Guid guest) => Virsh.RunAsync("domfsthaw", $"{guest}");
+
+    static string OptionOf(DomainPart part) => part == DomainPart.Running ? "--live" : "--config";
 }

@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
 
@@ -37,7 +38,7 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
     /// </summary>
     public async Task<IGuestControl> ControlAsync() => await OwnerOfNodesAsync() is { } domain
-        ? new VirshControl(domain, host.Links)
+        ? new VirshControl(domain, host.Links, host.Libvirt)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
     public async Task<bool> HasBegunAsync(GuestTask task) => (await orders.NodeNamesAsync()).Contains(task.Name);
@@ -114,9 +115,9 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             return;
         }
         // QEMU's own graph cannot be read during a pull.
-        var xml = await Libvirt.Virsh.CurrentAsync($"{domain}");
+        var xml = await host.Libvirt.CurrentAsync($"{domain}");
         var layers = xml.Disks.SelectMany(disk => disk.Layers).ToLookup(layer => host.VolumeAt(layer.Path));
-        var qemu = Libvirt.LibvirtGuests.PidOf(xml.Name);
+        var qemu = LibvirtFiles.PidOf(host.Libvirt.Root, xml.Name);
         bool IsAbsent(Guid volume) => layers.Contains(volume) && host.Volumes.AbsentUsersOf(volume).Any(user => user == (qemu ?? user));
 
         // A read wakes a sleeping job, which could then finish before the layers are connected.

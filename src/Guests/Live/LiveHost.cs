@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
@@ -22,6 +23,8 @@ sealed record LiveHost(
     public required DiskLinks Links { get; init; }
 
     public required QemuAccess QemuAccess { get; init; }
+
+    public required ILibvirtDomains Libvirt { get; init; }
 
     public required PoolHooks Hooks { get; init; }
 

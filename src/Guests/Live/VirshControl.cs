@@ -6,19 +6,19 @@ namespace OvirtSpm.Guests.Live;
 
 /// <summary>Changes a guest's backing chains through libvirt, so that the domain's XML stays current.</summary>
 /// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
-sealed class VirshControl(Guid domain, DiskLinks links) : IGuestControl
+sealed class VirshControl(Guid domain, DiskLinks links, ILibvirtDomains libvirt) : IGuestControl
 {
     public bool WaitsForDecision => false;
 
     public async Task FreezeAsync(bool frozen)
     {
-        if (!(await DevicesAsync()).Elements("channel").Elements("target").Any(target => (string?)target.Attribute("name") == "org.qemu.guest_agent.0" && (string?)target.Attribute("state") == "connected"))
+        if (!(await libvirt.CurrentAsync($"{domain}")).HasConnectedAgent)
         {
             throw Refusal.Conflict("libvirt has no guest agent connected");
         }
         try
         {
-            await RunAsync(frozen ? "domfsfreeze" : "domfsthaw");
+            await (frozen ? libvirt.FreezeAsync(domain) : libvirt.ThawAsync(domain));
         }
         catch (Refusal failed)
         {

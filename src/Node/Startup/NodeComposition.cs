@@ -83,20 +83,21 @@ static class NodeComposition
     static GuestOperations CreateGuestOperations(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)
     {
         var (options, sockets, log) = (common.Options, common.Sockets, common.Log);
+        var state = Path.GetFullPath(options.State);
+        var folder = SocketPlace.IsPackaged(options.State)
+            ? new GuestFolder(NodeOptions.GuestFiles, "", MayUseLibvirt: true)
+            : new GuestFolder($"{state}/guests", $"{state}/firmware", MayUseLibvirt: Environment.IsPrivilegedProcess);
         var live = new LiveHost(
             node.Membership, node.Volumes.Layers, () => node.Volumes.Active, node.Guests, () => service, common.Leader,
             new MemberClients(TimeSpan.FromSeconds(30), common.Peers.Members, options.InsecureListen).At,
             path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
-            Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks,
+            Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks, Libvirt = folder.Libvirt,
         };
         var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
         var disks = new ManagedDisks(attachments);
-        var (poolDisks, state) = (new DomainDisks(common.Links, node.ControlArea.Uuid, sockets), Path.GetFullPath(options.State));
-        var folder = SocketPlace.IsPackaged(options.State)
-            ? new GuestFolder(NodeOptions.GuestFiles, "", MayUseLibvirt: true)
-            : new GuestFolder($"{state}/guests", $"{state}/firmware", MayUseLibvirt: Environment.IsPrivilegedProcess);
+        var poolDisks = new DomainDisks(common.Links, node.ControlArea.Uuid, sockets);
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, saved,
