@@ -2,6 +2,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.VolumeOps;
@@ -145,7 +146,7 @@ public sealed class DefinitionTests : IDisposable
         var old = Published(B);
         Assert.StartsWith("1-", Step(B, DefinitionAction.Register, old).Guest!.Revision);
         Assert.StartsWith("2-", Step(A, DefinitionAction.Register, Xml("<vcpu>2</vcpu>")).Guest!.Revision);
-        foreach (var xml in new[] { old, old.Replace(PortableXml.Mark.NamespaceName, "urn:other") })
+        foreach (var xml in new[] { old, old.Replace(MetadataEntries.Revision.NamespaceName, "urn:other") })
         {
             Assert.Contains("spm guest start vm", Assert.Throws<Refusal>(() => Start(B, xml)).Message);
             Stop(B);

@@ -1,9 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
@@ -18,8 +17,8 @@ public sealed class DeletedBranchTests
     public void R52_the_permanent_path_of_a_branch_leads_to_nothing_else_that_has_its_first_volume(string mode)
     {
         VolumeInfo[] original = [Volume(1, 0, "db@monday"), Volume(2, 1, "db")];
-        var disk = Element(DiskLinks.NameOf(Uuid(3), Volume(3, 1, "trial", 3)), mode);
-        VolumeInfo? TopAmong(params VolumeInfo[] others) => DomainDisks.TopOf(disk, [.. original, .. others]);
+        var disk = Element(DiskPaths.LinkName(Uuid(3), Volume(3, 1, "trial", 3)), mode);
+        VolumeInfo? TopAmong(params VolumeInfo[] others) => TopOf(disk, [.. original, .. others]);
 
         Assert.Equal(Uuid(5), TopAmong(Volume(3, 1, "renamed@later"), Volume(5, 3, "renamed", 3))?.Uuid);
         Assert.Null(TopAmong(Volume(3, 1, "trial", 4)));
@@ -33,12 +32,12 @@ public sealed class DeletedBranchTests
     {
         VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(3, 1, "renamed", 4)];
 
-        Assert.Equal(all[2], DomainDisks.TopOf(Element($"trial.{Uuid(3)}", ""), all));
+        Assert.Equal(all[2], TopOf(Element($"trial.{Uuid(3)}", ""), all));
     }
 
     [Fact]
     public void R52_a_shared_snapshot_does_not_lead_from_a_reverted_branch_to_the_original() =>
-        Assert.Null(DomainDisks.TopOf(OverNbd(""), [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(4, 1, "trial", 3)]));
+        Assert.Null(TopOf(OverNbd(""), [Volume(1, 0, "db@monday"), Volume(2, 1, "db"), Volume(4, 1, "trial", 3)]));
 
     [Theory]
     [InlineData(3, 3, true)]
@@ -50,7 +49,7 @@ public sealed class DeletedBranchTests
     {
         VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(top, 1, "db", id)];
 
-        Assert.Equal(isFound ? all[1] : null, DomainDisks.TopOf(OverNbd(Entry(Uuid(3))), all));
+        Assert.Equal(isFound ? all[1] : null, TopOf(OverNbd(Entry(Uuid(3))), all));
     }
 
     [Fact]
@@ -58,9 +57,9 @@ public sealed class DeletedBranchTests
     {
         VolumeInfo[] all = [Volume(1, 0, "db"), Volume(2, 1, "second"), Volume(3, 1, "first")];
 
-        Assert.Equal(all[2], DomainDisks.TopOf(OverNbd(Entry(Image)), all));
+        Assert.Equal(all[2], TopOf(OverNbd(Entry(Image)), all));
         // The parent of an overlay that was pulled and then moved away has a label.
-        Assert.Null(DomainDisks.TopOf(OverNbd(Entry(Image)), [Volume(3, 0, "db", 3)]));
+        Assert.Null(TopOf(OverNbd(Entry(Image)), [Volume(3, 0, "db", 3)]));
     }
 
     [Theory]
@@ -71,9 +70,9 @@ public sealed class DeletedBranchTests
     {
         VolumeInfo[] all = [Volume(1, 0, "db@monday"), Volume(2, 1, "db")];
 
-        var found = SavedDisk.Find(OverNbd(""), [], savedAt, all, DiskMap.Of(all));
+        var found = DiskResolver.ResolveSaved(OverNbd("").Reference, recordedDisk: null, savedAt, DiskMap.Of(all));
 
-        Assert.Equal((isPresumed ? all[1] : null, isPresumed), (found.Top, found.IsPresumed));
+        Assert.Equal((isPresumed ? all[1] : null, isPresumed), (found.Volume, found.IsPresumed));
     }
 
     [Fact]
@@ -83,7 +82,9 @@ public sealed class DeletedBranchTests
         var save = new EarlierSave([KeyValuePair.Create(Uuid(3), "other content")], 50);
         VolumeInfo[] left = [Volume(1, 0, "db")];
 
-        Assert.Null(SavedDisk.Find(OverNbd(""), [.. save.TopsIn(save.DisksIn(all), all)], null, left, DiskMap.Of(left)).Top);
+        var recorded = save.TopsIn(save.DisksIn(all), all).Single(top => top.Key == Uuid(3)).Value;
+
+        Assert.Null(DiskResolver.ResolveSaved(OverNbd("").Reference, recorded, savedAt: null, DiskMap.Of(left)).Volume);
     }
 
     [Theory]
@@ -94,17 +95,17 @@ public sealed class DeletedBranchTests
         var (parent, overlay) = (Volume(3, 0, "db"), Volume(2, 0, "today", 9));
         VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, Guid.Empty)) };
         var reader = Parse($"""
-            <disk type='network'><source name='{SourceLabel.DiskExportNameOf(parent)}'><host socket='/absent/{Uuid(3)}.sock'/></source>
+            <disk type='network'><source name='{ExportNameOf(parent, DiskMap.Of([parent]))}'><host socket='/absent/{Uuid(3)}.sock'/></source>
             <readonly/><target dev='vda'/></disk>
             """, Entry(Image) + mark);
         VolumeInfo[] pulled = [Separated(parent), overlay], later = [Separated(Volume(4, 3, "db")), Volume(3, 0, "db@later"), overlay];
 
         Assert.All([pulled, later], all =>
         {
-            Assert.Equal(all[0], DomainDisks.TopOf(reader, all));
-            Assert.Equal(all[0], SavedDisk.Find(reader, [KeyValuePair.Create(Uuid(3), Image)], null, all, DiskMap.Of(all)).Top);
+            Assert.Equal(all[0], TopOf(reader, all));
+            Assert.Equal(all[0], DiskResolver.ResolveSaved(reader.Reference, Image, savedAt: null, DiskMap.Of(all)).Volume);
         });
-        Assert.True(DomainEditor.FollowsMove(reader.Xml, pulled[0], DiskMap.Of([pulled[0]])));
+        Assert.True(MovedDisk.IsFollowedBy(reader.Xml, pulled[0], DiskMap.Of([pulled[0]])));
     }
 
     [Fact]
@@ -113,16 +114,18 @@ public sealed class DeletedBranchTests
         var record = new DomainDisk(XElement.Parse($"<disk><source image='{Image}' alias='today'/></disk>"));
         VolumeInfo[] pulled = [Volume(1, 0, "db"), Volume(2, 0, "today")], swapped = [Volume(1, 0, "today", 1), Volume(2, 0, "kept", 2)];
 
-        var completed = new DomainDisk(PortableDisk.Element(record, PortableDisk.Find(record, Image, DiskMap.Of(pulled))!, pulled));
+        var completed = new DomainDisk(RegisteredSource.Element(record, Find(record, pulled)!, DiskMap.Of(pulled)));
 
-        Assert.Equal(swapped[1], PortableDisk.Find(completed, Image, DiskMap.Of(swapped)));
-        Assert.Null(PortableDisk.Find(record, Image, DiskMap.Of(swapped)));
+        Assert.Equal(swapped[1], Find(completed, swapped));
+        Assert.Null(Find(record, swapped));
 
         // Beside version 1.1.0, the record cannot get the id yet.
         VolumeInfo[] labeled = [Volume(1, 0, "db", 1), Volume(2, 0, "today", 2)];
-        var marked = PortableDisk.MarkBranches(DomainXml.Parse(PortableXml.QueryFor($"{record.Element}")), [record.Target]);
-        Assert.Equal(labeled[1], PortableDisk.Find(marked.Disks[0], Image, DiskMap.Of(labeled)));
+        RegisteredSource.MarkAsBranch(record);
+        Assert.Equal(labeled[1], Find(record, labeled));
     }
+
+    static VolumeInfo? Find(DomainDisk registered, VolumeInfo[] all) => Resolve(ImageReference.Of(registered)!, all);
 
     static string Entry(Guid id) => $"<source xmlns='urn:ovirt-spm:run:drive:vda' path='/absent/{Uuid(3)}.sock' disk='{id}'/>";
 

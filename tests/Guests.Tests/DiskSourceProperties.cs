@@ -2,9 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;
@@ -49,9 +47,9 @@ public sealed class DiskSourceProperties
     {
         foreach (var mode in (string[])["", "<readonly/>"])
         {
-            var path = $"<disk type='block'><source dev='/absent/disks/{DiskLinks.NameOf(id, top)}'/>{mode}</disk>";
+            var path = $"<disk type='block'><source dev='/absent/disks/{DiskPaths.LinkName(id, top)}'/>{mode}</disk>";
             yield return $"<devices>{path}</devices>";
-            yield return $"<devices>{PortableDisk.Element(new DomainDisk(XElement.Parse(path)), top, all)}</devices>";
+            yield return $"<devices>{RegisteredSource.Element(new DomainDisk(XElement.Parse(path)), top, DiskMap.Of(all))}</devices>";
         }
         var socket = $"/absent/{top.Uuid}.sock";
         yield return $"<metadata><source xmlns='urn:ovirt-spm:run:drive:vda' path='{socket}' disk='{id}'/></metadata>"
@@ -77,7 +75,7 @@ public sealed class DiskSourceProperties
                 foreach (var xml in SourcesOf(top, all, id).Where(xml => !sources.ContainsKey(xml)))
                 {
                     var domain = DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid>{xml}</domain>");
-                    sources[xml] = new(id, domain.Disks[0], PoolDisks.Of(domain).SingleOrDefault());
+                    sources[xml] = new(id, domain.Disks[0], ReferenceForms.ReferenceOf(domain)!);
                 }
             }
             domains.ForEach(domain => Resolve(sources.Values, domain.Volumes));
@@ -95,19 +93,17 @@ public sealed class DiskSourceProperties
         }
     }
 
-    /// <param name="Local">Null for the element of a registered definition.</param>
-    sealed record Source(Guid Id, DomainDisk Xml, PoolDisk? Local)
+    sealed record Source(Guid Id, DomainDisk Xml, DiskReference Reference)
     {
         public string? FaultIn(List<VolumeInfo> domain, DiskMap map)
         {
             var wanted = map.Tops.SingleOrDefault(top => map.IdOf(top) == Id);
-            var found = Local is null ? PortableDisk.Find(Xml, PortableXml.ImageOf(Xml)!.Value, map)
-                : DomainDisks.TopOf(Local, domain, map);
+            var found = DiskResolver.Resolve(Reference, map).Volume;
             if (found != wanted)
             {
                 return $"{this} leads to '{found?.Alias}' instead of '{wanted?.Alias}'";
             }
-            var other = domain.Find(volume => volume != wanted && DomainEditor.FollowsMove(Xml, volume, map));
+            var other = domain.Find(volume => volume != wanted && MovedDisk.IsFollowedBy(Xml, volume, map));
             return other is null ? null : $"{this} would follow a move of '{other.Alias}'";
         }
 

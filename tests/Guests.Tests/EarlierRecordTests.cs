@@ -5,6 +5,7 @@ using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
@@ -23,7 +24,7 @@ public sealed class EarlierRecordTests
         site.Wait(35);
         site.Start(site.World.Spm);
 
-        Assert.True(PortableXml.IsBranchWithoutId(DomainXml.Parse(site.Stored()!.Xml).Disks[0]));
+        Assert.True(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
         Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
     }
 
@@ -66,7 +67,7 @@ public sealed class EarlierRecordTests
         site.Wait(35);
 
         Assert.Contains("logs@monday@@", site.Stored()!.Xml);
-        Assert.Equal(top.Image, $"{PortableXml.IdOf(DomainXml.Parse(site.Stored()!.Xml).Disks[2])}");
+        Assert.Equal(top.Image, $"{ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[2])?.Id}");
     }
 
     [Fact]
@@ -185,7 +186,7 @@ public sealed class EarlierRecordTests
         var xml = GuestSite.Xml("", image).Replace("<source ", "<source alias='trial' branch='yes' ", StringComparison.Ordinal);
         var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
         site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
-        Assert.True(PortableXml.IsBranchWithoutId(DomainXml.Parse(site.Stored()!.Xml).Disks[0]));
+        Assert.True(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
         return branch;
     }
 }

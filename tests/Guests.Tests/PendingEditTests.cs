@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.Model.GuestSite;
 
@@ -119,9 +120,9 @@ public sealed class PendingEditTests : IDisposable
     [InlineData("<controller type='scsi' model='virtio-scsi'/><controller type='pci'/>", false)]
     public void Another_order_of_the_controllers_is_no_edit(string migrated, bool isSame)
     {
-        var registered = DomainXml.Parse(PortableXml.QueryFor("<controller type='pci'/><controller type='scsi'/>"));
+        var registered = DomainXml.Parse(RegisteredSource.QueryFor("<controller type='pci'/><controller type='scsi'/>"));
 
-        var print = DeviceLayout.SortedFingerprint(DomainXml.Parse(PortableXml.QueryFor(migrated)));
+        var print = DeviceLayout.SortedFingerprint(DomainXml.Parse(RegisteredSource.QueryFor(migrated)));
 
         Assert.Equal(isSame, print == DeviceLayout.SortedFingerprint(registered));
     }
@@ -132,7 +133,7 @@ public sealed class PendingEditTests : IDisposable
     public void An_added_disk_gets_another_unit_only_if_its_own_is_taken_on_its_bus(string bus, string unit)
     {
         static string Drive(string name, string bus) => $"<disk><target dev='{name}' bus='{bus}'/><address type='drive' unit='0'/></disk>";
-        var domain = DomainXml.Parse(PortableXml.QueryFor(Drive("sdb", "scsi")));
+        var domain = DomainXml.Parse(RegisteredSource.QueryFor(Drive("sdb", "scsi")));
 
         PortableXml.SetDisk(domain, "sda", new(XElement.Parse(Drive("sda", bus))));
 

@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
@@ -25,14 +25,14 @@ public sealed class ReadOnlySourceTests
         var readers = ElementsOf(before);
         var portable = Portable(alias + SourceLabel.SuffixOf(before[0].Uuid, before[0]));
 
-        Assert.All(readers, disk => Assert.Equal(renamed[0], DomainDisks.TopOf(disk, renamed)));
-        Assert.False(SourceLabel.NamesOtherSnapshot(portable, before[0].Uuid, renamed[0]));
+        Assert.All(readers, disk => Assert.Equal(renamed[0], TopOf(disk, renamed)));
+        Assert.False(DiskResolver.NamesOtherSnapshot(portable, before[0].Uuid, renamed[0]));
 
         // The upper volume is a snapshot with the same name and time, or the disk.
         foreach (var merged in before.Select(upper => before[0] with { Slot = before[0].Slot!.MergedWith(upper.Slot!) }))
         {
-            Assert.All(readers, disk => Assert.Null(DomainDisks.TopOf(disk, [merged])));
-            Assert.True(SourceLabel.NamesOtherSnapshot(portable, merged.Uuid, merged));
+            Assert.All(readers, disk => Assert.Null(TopOf(disk, [merged])));
+            Assert.True(DiskResolver.NamesOtherSnapshot(portable, merged.Uuid, merged));
         }
     }
 
@@ -43,8 +43,8 @@ public sealed class ReadOnlySourceTests
     {
         var (renamed, merged) = (Chain("golden", "db")[0], Chain("db")[0]);
 
-        Assert.False(SourceLabel.NamesOtherSnapshot(Portable(alias), renamed.Uuid, renamed));
-        Assert.True(SourceLabel.NamesOtherSnapshot(Portable(alias), merged.Uuid, merged));
+        Assert.False(DiskResolver.NamesOtherSnapshot(Portable(alias), renamed.Uuid, renamed));
+        Assert.True(DiskResolver.NamesOtherSnapshot(Portable(alias), merged.Uuid, merged));
     }
 
     [Fact]
@@ -52,17 +52,17 @@ public sealed class ReadOnlySourceTests
     {
         var after = Chain("db@monday", "db");
 
-        Assert.All(ElementsOf(Chain("db")), disk => Assert.Equal(after[1], DomainDisks.TopOf(disk, after)));
+        Assert.All(ElementsOf(Chain("db")), disk => Assert.Equal(after[1], TopOf(disk, after)));
     }
 
     [Fact]
     public void A_deleted_source_leads_to_its_snapshot_only_through_its_backing_chain()
     {
         var left = Chain("db@monday", "db");
-        var deleted = ElementsOf(Chain("trial"))[0] with { Names = [(Guid.AllBitsSet, true), (left[0].Uuid, false)] };
+        var deleted = ElementsOf(Chain("trial"))[0].Reference with { Layers = [new(Guid.AllBitsSet, true), new(left[0].Uuid, false)] };
 
-        Assert.Equal(left[0], DomainDisks.TopOf(deleted, left));
-        Assert.Null(DomainDisks.TopOf(deleted.WithoutBacking(), left));
+        Assert.Equal(left[0], Resolve(deleted, left));
+        Assert.Null(Resolve(deleted.WithoutBacking(), left));
     }
 
     [Fact]
@@ -80,7 +80,8 @@ public sealed class ReadOnlySourceTests
         Assert.Equal(top, Assert.Single(site.Step(site.World.Spm, DefinitionAction.Sources, xml).Disks!).Volume);
     }
 
-    static DomainDisk Portable(string alias) => new(XElement.Parse($"<disk><source alias='{alias}'/><readonly/></disk>"));
+    static ImageReference Portable(string alias) =>
+        ImageReference.Of(new DomainDisk(XElement.Parse($"<disk><source image='{Uuid(1)}' alias='{alias}'/><readonly/></disk>")))!;
 
     /// <summary>The volumes of one image, from the base up.</summary>
     static VolumeInfo[] Chain(params string[] aliases) => [.. aliases.Select((alias, at) =>
@@ -95,9 +96,9 @@ public sealed class ReadOnlySourceTests
         var (volume, map) = (chain[0], DiskMap.Of(chain));
         var found = PoolDisks.Of(DomainXml.Parse($"""
             <domain><name>vm</name><uuid>{GuestSite.Uuid}</uuid><devices>
-            <disk type='block'><source dev='/absent/disks/{DiskLinks.NameOf(map.AddressOf(volume), volume)}'/><readonly/></disk>
+            <disk type='block'><source dev='/absent/disks/{DiskPaths.LinkName(map.AddressOf(volume), volume)}'/><readonly/></disk>
             <disk type='network'>
-              <source name='{SourceLabel.ExportNameOf(volume, map)}'><host socket='/absent/{volume.Uuid}.sock'/></source><readonly/>
+              <source name='{ExportNameOf(volume, map)}'><host socket='/absent/{volume.Uuid}.sock'/></source><readonly/>
             </disk></devices></domain>
             """));
         Assert.Equal(2, found.Count);

@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Tests;
 
@@ -62,7 +63,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     public Task StartAsync(Guid guest) => throw new NotSupportedException("A test starts a guest through GuestSite, which calls the hook.");
 
     public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content) =>
-        ChangeAsync(guest, part, domain => PortableXml.SetMetadata(domain, entry, content));
+        ChangeAsync(guest, part, domain => MetadataEntries.Set(domain, entry, content));
 
     public Task AttachAsync(Guid guest, DomainPart part, XElement disk)
     {

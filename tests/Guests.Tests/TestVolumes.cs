@@ -1,6 +1,8 @@
+using System.Xml.Linq;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests;
@@ -17,6 +19,19 @@ static class TestVolumes
         var host = site.World.Source;
         return site.World.Await(host.CallAsync(_ => host.Attachments!.Host.Volumes.ReadAsync()))[0].Slot!;
     });
+
+    public static VolumeInfo? Resolve(DiskReference reference, IEnumerable<VolumeInfo> all) =>
+        DiskResolver.Resolve(reference, DiskMap.Of(all)).Volume;
+
+    public static VolumeInfo? TopOf(PoolDisk disk, IEnumerable<VolumeInfo> all) => Resolve(disk.Reference, all);
+
+    /// <summary>The name of a volume's read-only NBD export.</summary>
+    public static string ExportNameOf(VolumeInfo volume, DiskMap map)
+    {
+        var disk = new XElement("disk", new XElement("source"));
+        SourceLabel.SetExportName(disk, volume, map);
+        return disk.Element("source")!.Attribute("name")!.Value;
+    }
 
     public static Guid Uuid(int number) => new(number, 0, 0, new byte[8]);
 

@@ -44,6 +44,8 @@ public sealed class DiskMap
         images = volumes.GroupBy(ImageOf).ToDictionary(image => image.Key, image => new Lazy<ImageDisks>(() => new(image.Key, [.. image])));
     }
 
+    public IReadOnlyList<VolumeInfo> Volumes => volumes;
+
     /// <summary>The tops of all disks, with the templates and guest records.</summary>
     public IEnumerable<VolumeInfo> Tops => images.Values.SelectMany(image => image.Value.Tops);
 

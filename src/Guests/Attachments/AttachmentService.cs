@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -381,5 +382,5 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     /// <summary>Removes links to inactive volumes, which can remain because the directory survives a reboot.</summary>
     public void PruneLinks() => host.Links.Prune((name, id, isLink) => !isLink || host.Volumes.IsPostponed(id)
-        || (DiskLinks.Parse(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
+        || (DiskPaths.ParseLink(name)!.Value.IsDisk ? list.All.Exists(one => one.Link == name) : host.Find(id) is not null));
 }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -33,19 +34,6 @@ sealed partial class DiskLinks(string folder, string store)
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
     string? StateProblem => StateDirectory.Problem(Path.GetDirectoryName(store)!);
-
-    public static string NameOf(Guid disk, VolumeInfo volume)
-    {
-        var name = string.Concat((volume.Alias is { Length: > 0 } alias ? alias : "disk").Take(64));
-        return $"{Unsafe().Replace(name, "_")}{SourceLabel.SuffixOf(disk, volume)}.{disk}";
-    }
-
-    /// <returns>
-    /// The UUID in a link name, and whether the name is a disk's (NAME.UUID) or a volume's (UUID); null if it is neither.
-    /// </returns>
-    public static (Guid Id, bool IsDisk)? Parse(string name) =>
-        name.Length >= 36 && Guid.TryParseExact(name[^36..], "D", out var id) && (name.Length == 36 || name[^37] == '.')
-            ? (id, name.Length > 36) : null;
 
     public string PathOf(string name) => Path.Combine(folder, name);
 
@@ -144,7 +132,8 @@ sealed partial class DiskLinks(string folder, string store)
         {
             foreach (var entry in Entries())
             {
-                if (Parse(entry.Name) is var (id, _) && entry.LinkTarget is { } to && !isWanted(entry.Name, id, to != Placeholder.Name))
+                if (DiskPaths.ParseLink(entry.Name) is var (id, _) && entry.LinkTarget is { } to
+                    && !isWanted(entry.Name, id, to != Placeholder.Name))
                 {
                     Unsealed(entry.Delete);
                 }
@@ -187,7 +176,8 @@ sealed partial class DiskLinks(string folder, string store)
     static string Direct(string path) => Detour().Replace(path, "");
 
     static bool IsOurs(FileInfo file) =>
-        file.LinkTarget is not null || !file.Exists || Parse(file.Name) is (_, IsDisk: true) && Placeholder.IsUnusedImage(file);
+        file.LinkTarget is not null || !file.Exists
+        || DiskPaths.ParseLink(file.Name) is (_, IsDisk: true) && Placeholder.IsUnusedImage(file);
 
     FileSystemInfo[] Entries() => Directory.Exists(store) ? new DirectoryInfo(store).GetFileSystemInfos() : [];
 
@@ -242,7 +232,4 @@ sealed partial class DiskLinks(string folder, string store)
 
     [GeneratedRegex(@"/\.\./([0-9a-f-]{36})(?=/)")]
     private static partial Regex Detour();
-
-    [GeneratedRegex("[^A-Za-z0-9_@-]")]
-    private static partial Regex Unsafe();
 }

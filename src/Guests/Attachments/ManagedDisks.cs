@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -47,7 +48,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         await disks.AttachAsync(
             new AttachOrder(id, request.Qmp ?? "", request.ReadOnly, request.Incoming)
             {
-                GuestName = name, Link = (Own(id)?.Link ?? DiskLinks.NameOf(id, top), 0),
+                GuestName = name, Link = (Own(id)?.Link ?? DiskPaths.LinkName(id, top), 0),
                 // In a directory, a dead host blocks no disk, and testing a file's lock could make a QEMU fail to open it.
                 Expiry = request.IdleSeconds is { } idle && !disks.IsFile ? new(idle, request.Pid is { } pid ? [pid] : []) : null,
             },
@@ -251,7 +252,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         var layer = host.Volumes.Present(top);
         if (!layer.IsSocket)
         {
-            var name = Own(id)?.Link ?? DiskLinks.NameOf(id, top);
+            var name = Own(id)?.Link ?? DiskPaths.LinkName(id, top);
             host.Links.Offer(name);
             layer = layer with { Path = host.Links.PathOf(name) };
         }

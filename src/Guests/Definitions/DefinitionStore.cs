@@ -40,7 +40,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
             _ => Record.IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped,
         },
         Record?.Host, Record?.Revision,
-        Record is null ? [] : [.. PortableXml.WritableDisks(DomainXml.Parse(Record.Xml)).Select(disk => $"{PortableXml.IdOf(disk)}")]);
+        Record is null ? [] : [.. PortableXml.WritableReferences(DomainXml.Parse(Record.Xml)).Select(disk => $"{disk.Id}")]);
 }
 
 /// <summary>The guest volumes of this domain.</summary>

@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -17,7 +18,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var labelled = stored is null ? domain : await WithLabelsAsync(domain, stored);
         var found = await ResolveAsync(labelled);
         var exchanged = stored?.Disks.Where(disk => found.TryGetValue(disk.Target, out var one)
-            && PortableXml.IdOf(disk) is { } id && id != IdOf(one.Source)).Select(disk => disk.Target).ToList();
+            && ImageReference.Of(disk)?.Id is { } id && id != IdOf(one.Source)).Select(disk => disk.Target).ToList();
         if (exchanged is [_, ..])
         {
             // It is not an edit if only a backing volume leads to the other disk, as after the deletion of a branch.
@@ -42,8 +43,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         var map = all is null ? null : DiskMap.Of(all);
         bool MayLackOwner(Guid image) => map is not null && map.FindDisk(image) is null;
 
-        var doubtful = portable.Disks.Where(disk => PortableXml.IsBranchWithoutId(disk)
-            || PortableXml.ImageOf(disk) is { } id && !SourceLabel.HasSuffix(disk) && (disk.ReadOnly || MayLackOwner(id))).ToList();
+        var doubtful = portable.Disks.Where(disk => ImageReference.Of(disk) is { } recorded
+            && (recorded.IsBranchWithoutId || !recorded.HasLabel && (disk.ReadOnly || MayLackOwner(recorded.Image)))).ToList();
         var found = doubtful is [] ? [] : await ResolveAsync(portable, all);
         var targets = doubtful.FindAll(disk => found.TryGetValue(disk.Target, out var one) && Completes(one.Source, disk))
             .ConvertAll(disk => disk.Target);
@@ -56,16 +57,16 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
-    /// <inheritdoc cref="PortableDisk.MarkBranches"/>
+    /// <inheritdoc cref="RegisteredSource.MarkAsBranch"/>
     /// <param name="completed">The same definition with the disks' ids.</param>
     /// <returns>Null if no disk needs the mark.</returns>
     public async Task<DomainXml?> TryMarkBranchesAsync(DomainXml recorded, DomainXml completed, IReadOnlyList<VolumeInfo> all)
     {
-        var targets = recorded.Disks.Where((disk, at) => PortableXml.IdOf(disk) != PortableXml.IdOf(completed.Disks[at]))
-            .Where(disk => !PortableXml.IsBranchWithoutId(disk)).Select(disk => disk.Target).ToList();
+        var targets = recorded.Disks.Where((disk, at) => ImageReference.Of(disk)?.Id != ImageReference.Of(completed.Disks[at])?.Id)
+            .Where(disk => !ImageReference.Of(disk)!.IsBranchWithoutId).Select(disk => disk.Target).ToList();
         // A reader's element can name a volume instead of an image, and would no longer be found with the mark.
-        var found = targets is [] ? [] : await ResolveAsync(PortableDisk.MarkBranches(recorded, targets), all);
-        return targets.FindAll(found.ContainsKey) is [_, ..] marked ? PortableDisk.MarkBranches(recorded, marked) : null;
+        var found = targets is [] ? [] : await ResolveAsync(MarkBranches(recorded, targets), all);
+        return targets.FindAll(found.ContainsKey) is [_, ..] marked ? MarkBranches(recorded, marked) : null;
     }
 
     /// <exception cref="Refusal">A disk was not found.</exception>
@@ -75,13 +76,17 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return PortableXml.Edit(portable, copy =>
         {
             PortableXml.SetRevision(copy, revision);
-            foreach (var disk in copy.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
+            foreach (var disk in copy.Disks)
             {
+                if (ImageReference.Of(disk) is not { } reference)
+                {
+                    continue;
+                }
                 var source = found.TryGetValue(disk.Target, out var one) ? one.Source
-                    : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{PortableXml.AliasOf(disk)}' with image "
-                        + $"{PortableXml.ImageOf(disk)}, is in no domain of this host. Restore it, register the guest without it, or run "
+                    : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{reference.Alias}' with image "
+                        + $"{reference.Image}, is in no domain of this host. Restore it, register the guest without it, or run "
                         + $"'spm guest unregister {Shell.Word(copy.Name)}'.");
-                DiskMetadata.Replace(copy, disk, XElement.Parse(source.Local), IdOf(source));
+                DriveEntry.ReplaceDrive(copy, disk, XElement.Parse(source.Local), IdOf(source));
             }
         });
     }
@@ -100,13 +105,13 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     }
 
     /// <summary>The pool's disks in a definition of either form, with the volumes of this domain that they name.</summary>
-    public IEnumerable<UsedDiskReply> UsedBy(DomainXml domain, IReadOnlyList<VolumeInfo> all, DiskMap map)
+    public IEnumerable<UsedDiskReply> UsedBy(DomainXml domain, DiskMap map)
     {
         var byPath = poolDisks.Of(domain).ToDictionary(disk => disk.Xml);
         foreach (var disk in domain.Disks.Where(disk => MayBeInPool(disk) || byPath.ContainsKey(disk)))
         {
-            var top = PortableXml.ImageOf(disk) is { } image ? PortableDisk.Find(disk, image, map) : null;
-            top ??= byPath.TryGetValue(disk, out var own) ? DomainDisks.TopOf(own, all, map) : null;
+            var top = ImageReference.Of(disk) is { } image ? DiskResolver.Resolve(image, map).Volume : null;
+            top ??= byPath.GetValueOrDefault(disk)?.TopIn(map);
             yield return new UsedDiskReply(disk.Target, disk.ReadOnly, top?.Name);
         }
     }
@@ -132,17 +137,19 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     public async Task<List<DiskSourceReply>> OwnAsync(DomainXml domain, bool withWriters, IReadOnlyList<VolumeInfo>? all = null)
     {
         all ??= await host.Volumes.ReadAsync();
-        var (byPath, found) = (poolDisks.Of(domain), new List<DiskSourceReply>());
+        var map = DiskMap.Of(all);
+        var byPath = poolDisks.Of(domain).Where(disk => disk.Above == 0).ToDictionary(disk => disk.Xml, disk => disk.Reference);
+        List<DiskSourceReply> found = [];
         foreach (var disk in domain.Disks)
         {
-            var top = PortableXml.ImageOf(disk) is { } image ? PortableDisk.Find(disk, image, DiskMap.Of(all))
-                : byPath.FirstOrDefault(one => one.Xml == disk && one.Above == 0) is { } own ? DomainDisks.TopOf(own, all) : null;
+            var reference = (DiskReference?)ImageReference.Of(disk) ?? byPath.GetValueOrDefault(disk);
+            var top = reference is null ? null : DiskResolver.Resolve(reference, map).Volume;
             // The copy of an unfinished move is not the disk yet.
             if (top is { Slot: not null, Tags: { IsUsable: true, MovedFrom: null } } && top.Mark?.Kind != LiveKind.Arrival)
             {
                 var writer = withWriters && !disk.ReadOnly && await disks.Peers.WriterAsync(top.Uuid) is { } id
                     ? (await disks.Peers.NameAsync(id)).Called : null;
-                var portable = PortableDisk.Element(disk, top, all);
+                var portable = RegisteredSource.Element(disk, top, map);
                 found.Add(new(disk.Target, $"{portable}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
             }
         }
@@ -175,23 +182,26 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             return domain;
         }
         DomainXml Labelled(Func<DomainDisk, bool> applies) =>
-            PortableXml.Edit(domain, copy => copy.Disks.Where(SourceLabel.IsMissing).Where(applies).ToList().ForEach(SourceLabel.SetDisk));
+            PortableXml.Edit(domain, copy =>
+                copy.Disks.Where(SourceLabel.IsMissing).Where(applies).ToList().ForEach(SourceLabel.SetFollowsDisk));
 
         var asDisks = await ResolveAsync(Labelled(_ => true));
         var confirmed = stored.Disks.Where(disk => asDisks.TryGetValue(disk.Target, out var one)
-            && IdOf(one.Source) == PortableXml.IdOf(disk));
+            && IdOf(one.Source) == ImageReference.Of(disk)?.Id);
         return Labelled(disk => confirmed.Any(one => one.ReadOnly && one.Target == disk.Target));
     }
 
-    static Guid IdOf(DiskSourceReply source) => PortableXml.IdOf(new DomainDisk(XElement.Parse(source.Portable)))!.Value;
+    static DomainXml MarkBranches(DomainXml recorded, List<string> targets) =>
+        PortableXml.Edit(recorded, copy => copy.Disks.Where(disk => targets.Contains(disk.Target)).ToList().ForEach(RegisteredSource.MarkAsBranch));
+
+    static Guid IdOf(DiskSourceReply source) => ImageReference.Of(source).Id;
 
     static bool Completes(DiskSourceReply source, DomainDisk recorded)
     {
-        var (current, id) = (new DomainDisk(XElement.Parse(source.Portable)), PortableXml.IdOf(recorded));
-        return PortableXml.IsBranchWithoutId(recorded) || SourceLabel.HasSuffix(current)
-            || $"{id}" == source.Volume && id != PortableXml.IdOf(current);
+        var (current, former) = (ImageReference.Of(source), ImageReference.Of(recorded)!);
+        return former.IsBranchWithoutId || current.HasLabel || $"{former.Id}" == source.Volume && former.Id != current.Id;
     }
 
     static bool MayBeInPool(DomainDisk disk) =>
-        PortableXml.ImageOf(disk) is not null || disk.Layers is [var top, ..] && DomainDisks.EndsWithUuid(top.Path);
+        ImageReference.Of(disk) is not null || disk.Layers is [var top, ..] && DiskPaths.EndsWithUuid(top.Path);
 }

@@ -1,4 +1,4 @@
-using System.Xml.Linq;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -34,8 +34,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         {
             return;
         }
-        var element = $"<disk><source image='{disk}'/><target dev='vda'/></disk>";
-        var query = new DefinitionStep(DefinitionAction.Sources, "", PortableXml.QueryFor(element));
+        var query = new DefinitionStep(DefinitionAction.Sources, "", RegisteredSource.QueryFor(disk));
         var (replies, name) = (await others.AskAllAsync(query, QueryTimeout), alias ?? $"{disk}");
         if (replies.Exists(reply => reply?.Disks is [_, ..]))
         {
@@ -87,10 +86,14 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     public static void Refuse(DomainXml portable, List<DefinitionStepReply?> replies, DoubleMarks marks)
     {
         var found = replies.SelectMany(reply => reply?.Disks ?? []).ToLookup(disk => disk.Target);
-        var disks = PortableXml.WritableDisks(portable).Where(disk => found[disk.Target].Count() > 1).ToList();
+        var disks = PortableXml.WritableReferences(portable).Where(disk => found[disk.Target].Count() > 1).ToList();
         var hasOtherRecord = replies.Exists(IsRecord);
         // A host that has never detached the lost domain learns of the doubles only here.
-        disks.Select(PortableXml.IdOf).Append(hasOtherRecord ? portable.Uuid : null).OfType<Guid>().ToList().ForEach(marks.Add);
+        disks.ForEach(disk => marks.Add(disk.Id));
+        if (hasOtherRecord)
+        {
+            marks.Add(portable.Uuid);
+        }
         if (disks is [var twice, ..])
         {
             throw SeveralDisks($"{twice.Target} of guest '{portable.Name}'", found[twice.Target].Select(NameOf));
@@ -121,8 +124,8 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
 
     static string NameOf(DiskSourceReply found)
     {
-        var disk = new DomainDisk(XElement.Parse(found.Portable));
-        return PortableXml.AliasOf(disk) ?? found.Volume ?? $"{PortableXml.IdOf(disk)}";
+        var disk = ImageReference.Of(found);
+        return disk.Alias ?? found.Volume ?? $"{disk.Id}";
     }
 
     static Refusal Undecided(string subject) => Refusal.Unavailable($"{subject} was in several domains, and a domain that may have the "

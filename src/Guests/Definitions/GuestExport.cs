@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -65,9 +66,9 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
 
     static void AddDisksInUse(DomainXml definition, DomainXml running)
     {
-        foreach (var disk in running.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
+        foreach (var disk in running.Disks.Where(disk => ImageReference.Of(disk) is not null))
         {
-            var same = definition.Disks.Where(one => PortableXml.IdOf(one) == PortableXml.IdOf(disk)).ToList();
+            var same = definition.Disks.Where(one => ImageReference.Of(one)?.Id == ImageReference.Of(disk)?.Id).ToList();
             if (same.Exists(one => one.Target == disk.Target && one.ReadOnly == disk.ReadOnly))
             {
                 continue;

@@ -57,7 +57,7 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         void Add(DomainXml domain, Func<GuestUserReply, GuestUserReply> change)
         {
             var user = users.GetValueOrDefault(domain.Uuid) ?? new GuestUserReply(domain.Name, domain.Uuid, []);
-            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, all, map))] });
+            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, map))] });
         }
 
         Dictionary<Guid, DomainXml> registered = [];

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -53,7 +54,7 @@ static class HostReferences
             // libvirt goes by the type, and ignores the attributes of other types.
             "source" when element.Parent is { Name.LocalName: "disk" or "backingStore" or "dataStore" } owner =>
                 (string?)owner.Attribute("type") is not (null or "file" or "block")
-                && !(owner.Name == "disk" && Guid.TryParse((string?)element.Attribute("image"), out _)),
+                && !(owner.Name == "disk" && RegisteredSource.ImageOf(element) is not null),
             _ => type is "tcp" or "udp",
         };
     }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -113,8 +114,8 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
 
     List<DomainXml> Definitions() => LibvirtFiles.In(LibvirtFiles.DefinitionFolder(folder.Root), "*.xml");
 
-    static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DomainDisks.EndsWithUuid(top.Path)
-        && disk.Layers.Any(layer => DomainDisks.EndsWithUuid(layer.Path));
+    static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DiskPaths.EndsWithUuid(top.Path)
+        && disk.Layers.Any(layer => DiskPaths.EndsWithUuid(layer.Path));
 
     async Task<DomainXml?> EditedAsync(RegisteredGuest guest, DomainXml? local) =>
         local is not null && PortableXml.RevisionOf(local) == guest.Valid.Revision ? await EditsOfAsync(guest, local) : null;

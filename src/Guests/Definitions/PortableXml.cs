@@ -2,42 +2,24 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>A libvirt definition that is valid on every host: its pool disks have <c>&lt;source image='UUID'/&gt;</c>.</summary>
 static class PortableXml
 {
-    /// <summary>H8: the element in <c>&lt;metadata&gt;</c> that holds the revision from which a definition was rendered.</summary>
-    public static readonly XName Mark = XName.Get("revision", "urn:ovirt-spm:guest");
-
-    public static string? RevisionOf(DomainXml domain) => domain.Root.Element("metadata")?.Element(Mark)?.Value.Trim();
+    public static string? RevisionOf(DomainXml domain) => domain.Root.Element("metadata")?.Element(MetadataEntries.Revision)?.Value.Trim();
 
     /// <summary>Whether a record's XML, or a file that was rendered from it, has the content of that revision.</summary>
     public static bool HasRevision(DomainXml domain, string revision) =>
         revision.EndsWith(RevisionOf(domain) ?? Fingerprint(domain), StringComparison.Ordinal);
 
-    public static Guid? ImageOf(DomainDisk disk) =>
-        Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("image"), out var image) ? image : null;
-
-    /// <summary>The disk's id, which differs from its image if it was created on another disk's snapshot.</summary>
-    public static Guid? IdOf(DomainDisk disk) =>
-        Guid.TryParse((string?)disk.Element.Element("source")?.Attribute("disk"), out var id) ? id : ImageOf(disk);
-
-    /// <summary>Earlier releases identify a disk that shares its image only by its alias.</summary>
-    public static bool IsBranchWithoutId(DomainDisk disk) =>
-        disk.Element.Element("source") is { } source && source.Attribute("branch") is not null && source.Attribute("disk") is null;
-
-    public static string? AliasOf(DomainDisk disk) =>
-        disk.Element.Element("source")?.Attribute("alias") is { } alias ? Attachments.SourceLabel.WithoutSuffix(alias.Value) : null;
-
     public static IEnumerable<DomainDisk> WritableDisks(DomainXml domain) =>
-        domain.Disks.Where(disk => !disk.ReadOnly && ImageOf(disk) is not null);
+        domain.Disks.Where(disk => !disk.ReadOnly && ImageReference.Of(disk) is not null);
 
-    /// <summary>A definition with only this disk element, with which a node is asked whether it has the disk.</summary>
-    public static string QueryFor(string disk) =>
-        $"<domain><name>query</name><uuid>{Guid.AllBitsSet}</uuid><devices>{disk}</devices></domain>";
+    public static IEnumerable<ImageReference> WritableReferences(DomainXml domain) =>
+        domain.Disks.Where(disk => !disk.ReadOnly).Select(ImageReference.Of).OfType<ImageReference>();
 
     public static void RequireTargets(DomainXml domain)
     {
@@ -59,19 +41,7 @@ static class PortableXml
     }
 
     /// <param name="revision">Null removes the mark.</param>
-    public static void SetRevision(DomainXml domain, string? revision) => SetMetadata(domain, Mark, revision);
-
-    /// <param name="content">The entry's text or attributes. Null removes it.</param>
-    public static void SetMetadata(DomainXml domain, XName entry, object? content)
-    {
-        if (domain.Root.Element("metadata") is not { } metadata)
-        {
-            domain.Root.Element("uuid")!.AddAfterSelf(metadata = new XElement("metadata"));
-        }
-        metadata.Elements(entry).Remove();
-        metadata.Add(content is null ? null : new XElement(entry, new XAttribute(XNamespace.Xmlns + "spm", entry.NamespaceName), content));
-        domain.Root.Elements("metadata").Where(element => !element.HasElements).Remove();
-    }
+    public static void SetRevision(DomainXml domain, string? revision) => MetadataEntries.Set(domain, MetadataEntries.Revision, revision);
 
     /// <summary>Replaces or adds the disk with this target. Null removes it.</summary>
     public static void SetDisk(DomainXml domain, string target, DomainDisk? disk)
@@ -99,8 +69,7 @@ static class PortableXml
     public static void Clean(DomainXml domain)
     {
         domain.Root.SetAttributeValue("id", null);
-        domain.Root.Elements("metadata").Elements()
-            .Where(entry => entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal)).Remove();
+        domain.Root.Elements("metadata").Elements().Where(MetadataEntries.BelongsToRun).Remove();
         SetRevision(domain, null);
         EmulatedTpms(domain.Root).ToList().ForEach(backend => backend.SetAttributeValue("persistent_state", "yes"));
     }
@@ -110,10 +79,10 @@ static class PortableXml
     {
         var plain = Edit(portable, copy =>
         {
-            foreach (var disk in copy.Disks.Where(disk => ImageOf(disk) is not null).Select(disk => disk.Element))
+            foreach (var disk in copy.Disks.Where(disk => ImageReference.Of(disk) is not null))
             {
-                disk.Attributes("type").Concat(disk.Elements("driver").Attributes("type"))
-                    .Concat(disk.Elements("source").Attributes("alias")).Remove();
+                disk.Element.Attributes("type").Concat(disk.Element.Elements("driver").Attributes("type")).Remove();
+                RegisteredSource.RemoveAlias(disk);
             }
         });
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{Sorted(plain.Root)}")))[..12];

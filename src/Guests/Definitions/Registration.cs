@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -54,7 +55,7 @@ sealed class Registration(
         }
         else if (step.Xml is null)
         {
-            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Running, PortableXml.Mark, guest.Valid.Revision);
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Running, MetadataEntries.Revision, guest.Valid.Revision);
         }
         return notes.AddTo(guest.Describe());
     }
@@ -81,7 +82,7 @@ sealed class Registration(
                 await runs.UnregisterAsync(guest, defined, notes);
             }
             await TryPinNvramAsync(defined, notes);
-            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Stored, PortableXml.Mark, null);
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Stored, MetadataEntries.Revision, null);
         }
         await store.DeleteAsync(guest);
         runs.Close(guest.Uuid);
@@ -129,13 +130,13 @@ sealed class Registration(
         {
             var isPersistent = File.Exists(folder.DefinitionOf(guest.Name));
             var part = isPersistent ? DomainPart.Stored : DomainPart.Running;
-            await folder.Libvirt.SetMetadataAsync(guest.Uuid, part, PortableXml.Mark, guest.Valid.Revision);
+            await folder.Libvirt.SetMetadataAsync(guest.Uuid, part, MetadataEntries.Revision, guest.Valid.Revision);
             if (before != guest.Valid.Revision)
             {
                 local.ForgetAccepted(guest);
             }
         }
-        if (disk is not null && PortableXml.IdOf(disk) is { } id && await local.RunningAsync(portable) is { } running
+        if (disk is not null && ImageReference.Of(disk)?.Id is { } id && await local.RunningAsync(portable) is { } running
             && RunDisks.Of(running).Contains(id))
         {
             guest = await runs.ChangeDisksAsync(guest, held => held.Union([id]));
@@ -174,10 +175,10 @@ sealed class Registration(
         var found = await sources.ResolveAsync(domain);
         foreach (var (given, stays) in domain.Disks.Zip(portable.Disks).Where(pair => !found.ContainsKey(pair.First.Target)))
         {
-            if (PortableXml.ImageOf(stays) != PortableXml.ImageOf(given))
+            if (ImageReference.Of(stays)?.Image != ImageReference.Of(given)?.Image)
             {
                 notes.Warnings.Add($"{given.Target} names a disk that is in no domain of this host, so it remains the registered disk "
-                    + $"'{PortableXml.AliasOf(stays)}' with its former options");
+                    + $"'{ImageReference.Of(stays)?.Alias}' with its former options");
             }
         }
     }
@@ -228,7 +229,8 @@ sealed class Registration(
     {
         var disk = source.Disks.FirstOrDefault(one => one.Target == target);
         var old = guest.Definition.Disks.FirstOrDefault(one => one.Target == target);
-        if (revision != guest.Valid.Revision && old is not null && (disk is null || PortableXml.ImageOf(old) != PortableXml.ImageOf(disk)))
+        var losesDisk = old is not null && (disk is null || ImageReference.Of(old)?.Image != ImageReference.Of(disk)?.Image);
+        if (revision != guest.Valid.Revision && losesDisk)
         {
             throw Refusal.Conflict($"{target} was changed only on this host, whose definition of guest '{guest.Name}' is older than the "
                 + "pool's. Change the pool's with 'spm guest register --file'.");

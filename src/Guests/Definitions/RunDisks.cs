@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -9,7 +10,7 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
 {
     readonly LiveHost host = disks.Host;
 
-    public static List<Guid> Of(DomainXml portable) => [.. PortableXml.WritableDisks(portable).Select(PortableXml.IdOf).OfType<Guid>()];
+    public static List<Guid> Of(DomainXml portable) => [.. PortableXml.WritableReferences(portable).Select(disk => disk.Id)];
 
     /// <summary>Earlier releases record no disks, so the definition supplies them.</summary>
     public async Task<IReadOnlyList<Guid>> OfAsync(GuestRecord record)
@@ -96,7 +97,7 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
     static DomainXml DefinitionWith(GuestRecord record, IEnumerable<Guid> ids)
     {
         var guest = DomainXml.Parse(record.Xml);
-        var elements = ids.Distinct().Select(id => XElement.Parse($"<disk><source image='{id}' disk='{id}'/><target dev='{id}'/></disk>"));
+        var elements = ids.Distinct().Select(RegisteredSource.ElementFor);
         var root = new XElement("domain", guest.Root.Element("name"), guest.Root.Element("uuid"), new XElement("devices", elements));
         return DomainXml.Parse($"{root}");
     }

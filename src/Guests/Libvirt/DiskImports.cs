@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -45,7 +46,7 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
             // A running disk keeps its cache mode, and the page cache would hide from QEMU that a mapped volume is full.
             var route = disk.BypassesCache ? DataRoute.Managed : DataRoute.Socket;
             var id = DiskMap.Of(all).AddressOf(top);
-            var link = DiskLinks.NameOf(id, top);
+            var link = DiskPaths.LinkName(id, top);
             await disks.AttachAsync(new AttachOrder(id, "", ReadOnly: false, Incoming: false) { Route = route, Link = (link, 0) }, [top]);
             var layer = host.Volumes.Present(top);
             if (layer.IsSocket)

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.LvmMetadata.Mapping;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -24,10 +24,11 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var stored = await host.Libvirt.StoredAsync(live.Uuid);
         var map = DiskMap.Of(all);
         DomainDisk? Same(DomainXml? domain) =>
-            domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => DomainDisks.TopOf(disk, all, map)?.Uuid == top.Uuid)?.Xml;
+            domain is null ? null : poolDisks.Of(domain).FirstOrDefault(disk => disk.TopIn(map)?.Uuid == top.Uuid)?.Xml;
         DomainDisk? Drive(DomainXml? domain) => Same(domain)
-            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && NamesInAnyDomain(disk, top, map))
-            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && DomainDisks.TopBehindSockets(disk, all, map) == top)
+            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && MovedDisk.IsNamedBy(disk, top, map))
+            ?? domain?.Disks.FirstOrDefault(disk => !domain.IsRunning && PathReference.BehindAnySockets(disk) is { } sockets
+                && DiskResolver.Resolve(sockets, map).Volume == top)
             ?? domain?.Disks.FirstOrDefault(disk => request.Cdrom && disk.IsCdrom);
 
         if (Same(stored) is { } same && poolDisks.Of(stored!).Any(disk => disk.Xml == same && disk.Above > 0))
@@ -79,7 +80,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             && all.All(one => one.Alias != reference);
         var top = isTarget ? null : VolumeLookup.FindDisk(reference, all);
         PoolDisk? In(DomainXml? domain) => domain is null ? null : poolDisks.Of(domain)
-            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : DomainDisks.TopOf(disk, all)?.Uuid == top.Uuid);
+            .FirstOrDefault(disk => top is null ? disk.Xml.Target == reference : disk.TopIn(DiskMap.Of(all))?.Uuid == top.Uuid);
 
         var found = In(live) ?? In(stored) ?? throw Refusal.NotFound(
             $"domain '{live.Name}' has no disk '{reference}' of this pool. 'virsh domblklist' shows its disks.");
@@ -124,7 +125,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var all = await host.Volumes.ReadAsync();
         foreach (var disk in poolDisks.Of(stored).Where(disk => poolDisks.IsLinked(disk) && disk is { Above: 0, Xml.ReadOnly: false }))
         {
-            if ((disk.Names is not [(_, true)] || disk.Xml.IsTerminated) && DomainDisks.TopOf(disk, all) is { } top)
+            if ((disk.Names is not [(_, true)] || disk.Xml.IsTerminated) && disk.TopIn(DiskMap.Of(all)) is { } top)
             {
                 await StoreAsync(stored, Current(disk, top, all));
             }
@@ -134,7 +135,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         var written = readOnly is [] ? [] : poolDisks.Of(await host.Libvirt.CurrentAsync($"{domain}")).Where(one => !one.Xml.ReadOnly);
         foreach (var disk in readOnly)
         {
-            if (DomainDisks.TopOf(disk, all) is { } top && written.Any(one => DomainDisks.TopOf(one, all) == top))
+            if (disk.TopIn(DiskMap.Of(all)) is { } top && written.Any(one => one.TopIn(DiskMap.Of(all)) == top))
             {
                 await StoreAsync(stored, Relinked(disk.Xml, top, all));
             }
@@ -159,10 +160,6 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         return Renewed(disk.Xml, fresh, keepsOptions: true);
     }
 
-    /// <summary>The children of a disk's source without which the guest would read other bytes.</summary>
-    public static IEnumerable<XElement> ContentOptionsOf(DomainDisk disk) =>
-        disk.Element.Elements("source").Elements().Where(child => child.Name.LocalName is "encryption" or "slices");
-
     /// <summary>A registered guest's disk element for this host. It keeps the options that the hook accepts.</summary>
     public XElement Render(DomainDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
@@ -176,7 +173,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
     public async Task RelinkAsync(VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {
         var disks = DiskMap.Of(all);
-        IEnumerable<DomainDisk> Following(DomainXml domain) => domain.Disks.Where(disk => FollowsMove(disk, top, disks));
+        IEnumerable<DomainDisk> Following(DomainXml domain) => domain.Disks.Where(disk => MovedDisk.IsFollowedBy(disk, top, disks));
 
         // Scan libvirt's files to select the candidates, because a virsh call for each of hundreds of domains would take too long.
         var folder = LibvirtFiles.DefinitionFolder(host.Libvirt.Root);
@@ -199,10 +196,6 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
     }
 
-    /// <summary>Whether an element stands for a volume that has arrived from another storage domain.</summary>
-    public static bool FollowsMove(DomainDisk disk, VolumeInfo top, DiskMap disks) =>
-        NamesInAnyDomain(disk, top, disks) && !DomainDisks.StandsForOtherDisk(disk, top, disks);
-
     /// <summary>Gives disks of a domain's definition new sources, in one step.</summary>
     /// <param name="tops">The new top volumes, by target device name.</param>
     public async Task RedefineAsync(Guid domain, IReadOnlyDictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
@@ -213,7 +206,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             // The running guest may be on a socket only because of its cache mode, which the definition corrects.
             var top = tops[disk.Target];
             var element = Renewed(disk, Element(top, all, host.Volumes.PresentNext(top), null));
-            DiskMetadata.Replace(stored, disk, element, DiskMap.Of(all).AddressOf(top));
+            DriveEntry.ReplaceDrive(stored, disk, element, DiskMap.Of(all).AddressOf(top));
         }
         await host.Libvirt.DefineAsync(stored);
     }
@@ -234,31 +227,6 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         }
     }
 
-    static bool Mentions(string text, VolumeInfo top, DiskMap disks) => LvmDeviceName.Unescape(text) is var plain
-        && (plain.Contains(top.Name, StringComparison.Ordinal) || plain.Contains($".{disks.AddressOf(top)}", StringComparison.Ordinal));
-
-    static bool NamesInAnyDomain(DomainDisk disk, VolumeInfo top, DiskMap disks)
-    {
-        // The name of an external snapshot starts like its disk's, but does not end with the UUID.
-        if (disk.Layers is not [{ Path: var path }, ..] || !DomainDisks.EndsWithUuid(path) || !Mentions(Path.GetFileName(path), top, disks))
-        {
-            return false;
-        }
-        // The id of one disk can be the UUID of another disk's volume.
-        var link = DiskLinks.Parse(Path.GetFileName(path));
-        if (link is (var address, IsDisk: true)
-            && (disks.FindAddress(address)?.Uuid != top.Uuid || DomainDisks.StandsForOtherDisk(disk, top, disks)))
-        {
-            return false;
-        }
-        // R52: no guest follows content that a restore has replaced, even if its definition still names that volume.
-        if (!disk.ReadOnly || SourceLabel.FollowsDisk(disk))
-        {
-            return disks.PartOf(top) == DiskPart.Top || disk.ReadOnly && disks.PartOf(top) == DiskPart.Template;
-        }
-        return !SourceLabel.NamesOtherSnapshot(disk, link?.Id, top);
-    }
-
     public Task StoreAsync(DomainXml stored, XElement disk) => host.Libvirt.UpdateAsync(stored.Uuid, DomainPart.Stored, disk);
 
     /// <summary>The old element with the new one's source, so that the guest sees the same device.</summary>
@@ -269,7 +237,7 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
         element.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "shareable" or "readonly").Remove();
         element.Add(fresh.Elements().Where(child => child.Name.LocalName is "source" or "backingStore" or "readonly"));
         element.Element("source")!.Add(old.Element.Descendants("seclabel").DistinctBy(label => (string?)label.Attribute("model")));
-        element.Element("source")!.Add(ContentOptionsOf(old));
+        element.Element("source")!.Add(RegisteredSource.ContentOptionsOf(old));
         if ((string?)old.Element.Attribute("type") == (string?)fresh.Attribute("type"))
         {
             element.Element("source")!.Add(old.Element.Elements("source").Attributes("startupPolicy"));
@@ -320,11 +288,11 @@ sealed class DomainEditor(LiveHost host, DomainDisks poolDisks)
             var chain = LibvirtDisk.Element([layer, .. SnapshotList.ChainOf(top, all).Skip(1).Select(host.Volumes.Present)]);
             if (layer.ReadOnly)
             {
-                chain.Element("source")!.SetAttributeValue("name", SourceLabel.ExportNameOf(top, DiskMap.Of(all)));
+                SourceLabel.SetExportName(chain, top, DiskMap.Of(all));
             }
             return chain;
         }
-        host.Links.Offer(name ??= DiskLinks.NameOf(DiskMap.Of(all).AddressOf(top), top));
+        host.Links.Offer(name ??= DiskPaths.LinkName(DiskMap.Of(all).AddressOf(top), top));
         var element = LibvirtDisk.Element([layer with { Path = host.Links.PathOf(name) }]);
         element.Element("backingStore")!.Remove();
         return element;

@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -58,14 +59,22 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
 
     /// <summary>Only a registered guest's record shows whether a snapshot was still the disk when it was attached.</summary>
     /// <returns>Null if that record is in another domain, or has another disk.</returns>
-    static string? ExportNameOf(DomainXml domain, DomainDisk? recorded, VolumeInfo volume, DiskMap map)
+    static XElement? Labeled(DomainXml domain, DomainDisk disk, DomainXml? record, VolumeInfo volume, DiskMap map)
     {
-        var id = recorded is null ? null : PortableXml.IdOf(recorded);
+        var recorded = record?.Disks.FirstOrDefault(one => one.Target == disk.Target);
+        var id = recorded is null ? null : ImageReference.Of(recorded)?.Id;
+        var element = new XElement(disk.Element);
         if (map.PartOf(volume) == DiskPart.Top || PortableXml.RevisionOf(domain) is null || id == map.AddressOf(volume))
         {
-            return SourceLabel.ExportNameOf(volume, map);
+            SourceLabel.SetExportName(element, volume, map);
+            return element;
         }
-        return id is not null && id == map.IdOf(volume) ? SourceLabel.DiskExportNameOf(volume) : null;
+        if (id is not null && id == map.IdOf(volume))
+        {
+            SourceLabel.SetFollowsDisk(element, volume);
+            return element;
+        }
+        return null;
     }
 
     IEnumerable<XElement> CorrectionsOf(DomainXml domain, DomainXml? record, IReadOnlyList<VolumeInfo> all, DiskMap map)
@@ -73,7 +82,7 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
         foreach (var disk in poolDisks.Of(domain).Where(disk => disk.Above == 0))
         {
             // If the source is gone, a backing volume must not take its place.
-            if (DomainDisks.TopOf(disk.WithoutBacking(), all, map) is not { } top)
+            if (DiskResolver.Resolve(disk.Reference.WithoutBacking(), map).Volume is not { } top)
             {
                 continue;
             }
@@ -82,16 +91,14 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
             {
                 var namesVolume = isTop && map.AddressOf(top) != id && all.Any(volume => volume.Uuid == id);
                 var needsSuffix = (isTop || disk.Xml.ReadOnly) && SourceLabel.SuffixOf(map.AddressOf(top), top).Length > 0;
-                if (namesVolume || needsSuffix && !SourceLabel.HasSuffix(disk.Xml))
+                if (namesVolume || needsSuffix && !disk.Reference.HasLabel)
                 {
                     yield return editor.Relinked(disk.Xml, top, all);
                 }
             }
             else if ((isTop || isSnapshot) && SourceLabel.IsMissing(disk.Xml) && !domain.HasOwnMonitor
-                && ExportNameOf(domain, record?.Disks.FirstOrDefault(one => one.Target == disk.Xml.Target), top, map) is { } name)
+                && Labeled(domain, disk.Xml, record, top, map) is { } element)
             {
-                var element = new XElement(disk.Xml.Element);
-                element.Element("source")!.SetAttributeValue("name", name);
                 yield return element;
             }
         }

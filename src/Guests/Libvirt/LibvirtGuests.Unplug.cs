@@ -28,7 +28,7 @@ sealed partial class LibvirtGuests
     {
         var running = await host.Libvirt.CurrentAsync(domain);
         var (all, guest) = (await host.Volumes.ReadAsync(), LibvirtAddress.Of(running.Uuid));
-        var tops = poolDisks.Of(running).Select(disk => DomainDisks.TopOf(disk, all)).OfType<VolumeInfo>().ToList();
+        var tops = poolDisks.Of(running).Select(disk => disk.TopIn(DiskMap.Of(all))).OfType<VolumeInfo>().ToList();
         var below = tops.SelectMany(top => SnapshotList.ChainOf(top, all)).Select(layer => layer.Uuid).Except(tops.Select(top => top.Uuid));
         var readers = disks.List.All.FindAll(one => one.Guest == guest && one.State == AttachmentState.Reader);
         foreach (var reader in readers.IntersectBy(below, one => one.Volume))

@@ -3,6 +3,7 @@ using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -135,7 +136,7 @@ sealed partial class LibvirtGuests(
         var all = await host.Volumes.ReadAsync();
         var map = DiskMap.Of(all);
         var offered = map.Tops.Where(top => top.IsUsable && map.PartOf(top) != DiskPart.GuestRecord && !host.Volumes.Present(top).IsSocket)
-            .Select(top => DiskLinks.NameOf(map.AddressOf(top), top)).Where(name => !host.Links.IsForeign(host.Links.PathOf(name)));
+            .Select(top => DiskPaths.LinkName(map.AddressOf(top), top)).Where(name => !host.Links.IsForeign(host.Links.PathOf(name)));
         host.Links.Create();
         host.Links.Inspect();
         offered.ToList().ForEach(host.Links.Offer);
@@ -256,7 +257,7 @@ sealed partial class LibvirtGuests(
         disks.RefuseUnready(needsHostId: false);
         var own = disks.List.All.FindAll(one => one.Guest == LibvirtAddress.Of(domain.Uuid));
         var all = found.Any(disk => disk.Above > 0) ? await host.Volumes.ReadAsync() : [];
-        var covered = found.Where(disk => disk.Above > 0).Select(disk => DomainDisks.TopOf(disk, all)).OfType<VolumeInfo>()
+        var covered = found.Where(disk => disk.Above > 0).Select(disk => disk.TopIn(DiskMap.Of(all))).OfType<VolumeInfo>()
             .Select(DiskMap.Of(all).AddressOf).ToList();
         disks.List.Update(own, one => one with { IsCovered = one.State == AttachmentState.Writer && covered.Contains(one.Disk) });
         await EndAsync(LibvirtAddress.Of(domain.Uuid), own);

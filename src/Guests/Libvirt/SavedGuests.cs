@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -15,14 +16,10 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <param name="folder">The directory with one record per libvirt domain.</param>
 sealed class SavedGuests(LiveHost host, string folder)
 {
-    /// <summary>
-    /// The start of the XML namespace for the run id. The storage domain's UUID follows, because a guest can have disks in several.
-    /// </summary>
-    public const string NamespacePrefix = "urn:ovirt-spm:run:";
-
     readonly Lock gate = new();
 
-    XNamespace Namespace => NamespacePrefix + host.Membership.ControlArea.Uuid;
+    /// <summary>The run id has the storage domain in its namespace, because a guest can have disks in several.</summary>
+    XNamespace Namespace => MetadataEntries.RunPrefix + host.Membership.ControlArea.Uuid;
 
     /// <summary>Starts a new run. Call this before the guest's disks are attached.</summary>
     public void Begin(DomainXml domain)
@@ -80,9 +77,16 @@ sealed class SavedGuests(LiveHost host, string folder)
     /// <summary>Finds the volumes that a saved guest's disk elements stand for now.</summary>
     public List<SavedDisk> FindDisks(DomainXml saved, IEnumerable<PoolDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
-        var (map, run) = (DiskMap.Of(all), Read(saved.Uuid));
+        var run = Read(saved.Uuid);
         var savedAt = run?.Id == IdIn(saved) ? run?.Earlier?.SavedAt : null;
-        return [.. disks.Select(disk => SavedDisk.Find(disk, run?.Tops ?? [], savedAt, all, map))];
+        var map = DiskMap.Of(all);
+        List<SavedDisk> found = [];
+        foreach (var disk in disks)
+        {
+            var resolution = DiskResolver.ResolveSaved(disk.Reference, run?.DiskOfTop(disk.Reference.Named), savedAt, map);
+            found.Add(new SavedDisk(disk, resolution.Volume, resolution.IsPresumed));
+        }
+        return found;
     }
 
     /// <exception cref="Refusal">A disk is gone, or may have changed since the save.</exception>
@@ -306,6 +310,8 @@ sealed class SavedGuests(LiveHost host, string folder)
 
         /// <summary>The disks' ids by their top volumes, which NBD elements name and which a revert or a merge deletes.</summary>
         public ImmutableDictionary<Guid, Guid> Tops { get; init; } = [];
+
+        public Guid? DiskOfTop(Guid volume) => Tops.TryGetValue(volume, out var id) ? id : null;
 
         public Run With(VolumeInfo source, DiskMap map, string content) => this with
         {

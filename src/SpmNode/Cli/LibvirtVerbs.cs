@@ -4,6 +4,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
@@ -86,7 +87,7 @@ static class LibvirtVerbs
         {
             // Call only the nodes that serve this guest's disks, so that a hung storage domain does not delay other guests.
             var replies = await Task.WhenAll(host.HasGateway && parsed.GetValue(url) is null
-                ? layers.Where(layer => DomainDisks.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
+                ? layers.Where(layer => DiskPaths.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
                     .Select(own => CallAsync(parsed, operation, domain, own, own.Key, timeout, stop))
                 : [CallAsync(parsed, operation, domain, layers, null, timeout, stop)]);
             await DefinitionHook.FollowAsync(operation, domain, replies);
@@ -119,8 +120,7 @@ static class LibvirtVerbs
     static string Excerpt(DomainXml domain) => new XElement(
         "domain", domain.Root.Element("name"), domain.Root.Element("uuid"),
         new XElement("metadata", domain.Root.Elements("metadata").Elements()
-            .Where(entry => entry.Name == PortableXml.Mark
-                || entry.Name.NamespaceName.StartsWith(SavedGuests.NamespacePrefix, StringComparison.Ordinal))),
+            .Where(entry => entry.Name == MetadataEntries.Revision || MetadataEntries.BelongsToRun(entry))),
         domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
             new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
         new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
+using OvirtSpm.Guests.References;
 using static OvirtSpm.SpmNode.Ovirt.Markup;
 
 namespace OvirtSpm.SpmNode.Ovirt;
@@ -45,12 +46,12 @@ sealed partial class GuestDrives(VmReview review, DeviceAddresses addresses, boo
         return new('C', disk.Item, Tag("disk", With("type", "file"), With("device", "disk"),
             With("model", bus == "virtio" && review.Vm!.NeedsLegacyVirtio ? "virtio-transitional" : null),
             Tag("driver", With("discard", disk.Element.Flag("pass-discard") == true && !disk.IsReadOnly ? "unmap" : "ignore")),
-            Tag("source", With("image", disk.Image)), Target(bus, 0), disk.IsReadOnly ? Tag("readonly") : null, Tag("serial", disk.Image),
+            RegisteredSource.Of(disk.Image), Target(bus, 0), disk.IsReadOnly ? Tag("readonly") : null, Tag("serial", disk.Image),
             bus == "virtio" ? addresses.Pci(disk.Item) : addresses.Drive(disk.Item, bus)));
     }
 
     BootDevice Cdrom(XElement item) => new('D', item, Tag("disk", With("type", "file"), With("device", "cdrom"),
-        review.Iso is { } image ? Tag("source", With("image", image)) : null,
+        review.Iso is { } image ? RegisteredSource.Of(image) : null,
         Target(AtaBus, CdromIndex), Tag("readonly"), addresses.Drive(item, AtaBus)));
 
     XElement Target(string bus, int first)

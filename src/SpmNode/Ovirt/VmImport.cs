@@ -2,6 +2,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.SpmNode.Ovirt;
 
@@ -115,10 +116,10 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         {
             sources.AddRange((await node.StepAsync(new(DefinitionAction.Sources, "", $"{portable}", Direct: true))).Disks ?? []);
         }
-        foreach (var disk in domain.Disks.Where(disk => PortableXml.ImageOf(disk) is not null))
+        foreach (var disk in domain.Disks.Where(disk => ImageReference.Of(disk) is not null))
         {
             var local = XElement.Parse(sources.Find(source => source.Target == disk.Target)?.Local
-                ?? throw Refusal.NotFound($"no node of this host has image {PortableXml.ImageOf(disk)}."));
+                ?? throw Refusal.NotFound($"no node of this host has image {ImageReference.Of(disk)?.Image}."));
             local.Element("driver")!.SetAttributeValue("discard", disk.Driver("discard"));
             local.Descendants("reconnect").Where(_ => !host.KnowsReconnect).Remove();
             disk.Element.ReplaceWith(local);

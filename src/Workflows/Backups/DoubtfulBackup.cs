@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -13,6 +14,8 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="backup">That one, or a newer one that the archive has passed over.</param>
 sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, DomainDisk disk, StoredBackup listed, StoredBackup backup)
 {
+    readonly ImageReference? reference = ImageReference.Of(disk);
+
     public string Warning => IsListed
         ? $"{Mismatch}. Unless the disk was renamed, that is the content of another disk, so use another backup"
         : $"{Subject} from checkpoint '{listed.Manifest.Checkpoint}'. If it was renamed to '{Alias}', that content is outdated, and "
@@ -24,7 +27,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
 
     string? Alias => backup.Manifest.Alias;
 
-    string Subject => $"{disk.Target} of guest '{archive.Name}' is the disk '{PortableXml.AliasOf(disk)}'";
+    string Subject => $"{disk.Target} of guest '{archive.Name}' is the disk '{reference?.Alias}'";
 
     string Mismatch => $"{Subject}, but this archive has the backup of '{Alias}' for it";
 
@@ -34,7 +37,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
            join disk in definition.Disks on entry.Target equals disk.Target
            let listed = archive.BackupOf(entry, catalog)
            where listed is not null
-           let isOwn = !MayBeOfOtherDisk(listed.Manifest, disk) || !PortableXml.IsBranchWithoutId(disk) && !MayBeSnapshot(listed)
+           let isOwn = !MayBeOfOtherDisk(listed.Manifest, disk) || !IsBranchWithoutId(disk) && !MayBeSnapshot(listed)
                && catalog.Of(listed.Disk).Exists(other => IsSameName(other.Manifest.Alias, disk))
            from backup in isOwn ? PassedOver(listed, archive, catalog) : [listed]
            select new DoubtfulBackup(catalog, archive, disk, listed, backup),
@@ -43,7 +46,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
     public static bool MayBeOfOtherDisk(BackupManifest backup, DomainDisk disk)
     {
         // A read-only source may be a snapshot, which a definition does not name by its disk's id.
-        var isProven = !PortableXml.IsBranchWithoutId(disk) && backup.Disk == $"{PortableXml.IdOf(disk)}"
+        var isProven = !IsBranchWithoutId(disk) && backup.Disk == $"{ImageReference.Of(disk)?.Id}"
             || disk.ReadOnly && backup.Snapshot == true;
         return !isProven && !IsSameName(backup.Alias, disk);
     }
@@ -55,7 +58,7 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
     {
         var image = domains.SelectMany(domain => domain.Volumes).Where(volume => volume.Image == backup.Manifest.Image).ToList();
         var defined = image.Where(VolumePart.IsTop).FirstOrDefault(top =>
-            PortableXml.IsBranchWithoutId(disk) ? IsSameName(top.Alias, disk) : top.Disk == $"{PortableXml.IdOf(disk)}");
+            IsBranchWithoutId(disk) ? IsSameName(top.Alias, disk) : top.Disk == $"{reference?.Id}");
         var source = image.Find(volume => volume.Volume == backup.Manifest.Volume);
         var isOtherDisk = defined is not null && source?.Disk is not null && source.Disk != defined.Disk;
         if (isOtherDisk && !IsListed)
@@ -78,7 +81,9 @@ sealed class DoubtfulBackup(BackupCatalog catalog, StoredArchive archive, Domain
         context.Warn(Warning);
     }
 
-    static bool IsSameName(string? alias, DomainDisk disk) => PlainText.Xml(alias ?? "") == (PortableXml.AliasOf(disk) ?? "");
+    static bool IsBranchWithoutId(DomainDisk disk) => ImageReference.Of(disk) is { IsBranchWithoutId: true };
+
+    static bool IsSameName(string? alias, DomainDisk disk) => PlainText.Xml(alias ?? "") == (ImageReference.Of(disk)?.Alias ?? "");
 
     static bool MayBeSnapshot(StoredBackup one) => one.Manifest.Alias?.Contains('@', StringComparison.Ordinal) == true;
 

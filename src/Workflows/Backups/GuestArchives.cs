@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -12,22 +13,11 @@ static class GuestArchives
 
     /// <summary>The writable disks that no archive can include: files, devices, and volumes of local domains.</summary>
     public static IEnumerable<DomainDisk> DisksOutside(DomainXml portable) =>
-        portable.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] } && PortableXml.ImageOf(disk) is null);
+        portable.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] } && ImageReference.Of(disk) is null);
 
     /// <summary>Escapes the characters that SMB shares refuse, and a dot that would hide the file.</summary>
     public static string PathOf(string folder, string guest) => Path.Combine(folder, string.Concat(guest.Select((letter, at) =>
         Reserved.Contains(letter) || (at, letter) == (0, '.') ? $"%{(int)letter:X2}" : $"{letter}")) + Suffix);
-
-    /// <summary>Whether a disk of a definition has this image and id. A branch that an earlier release recorded has no id.</summary>
-    /// <param name="id">Null from an earlier release.</param>
-    public static bool HasIdentity(DomainDisk disk, string image, string? id)
-    {
-        if (id is null || PortableXml.IsBranchWithoutId(disk))
-        {
-            return image == $"{PortableXml.ImageOf(disk)}";
-        }
-        return id == $"{PortableXml.IdOf(disk)}";
-    }
 
     /// <summary>The archives whose guest and disks can be read.</summary>
     public static List<StoredArchive> In(BackupCatalog catalog) =>

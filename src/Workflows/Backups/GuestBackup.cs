@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -78,8 +79,14 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         captured.Add((archive, reply.Warnings ?? []));
     }
 
-    static bool IsOf(BackupManifest backup, DomainDisk disk) => GuestArchives.HasIdentity(disk, backup.Image, backup.Disk)
-        && backup.Snapshot != true && (!PortableXml.IsBranchWithoutId(disk) || backup.Alias == PortableXml.AliasOf(disk));
+    static bool IsOf(BackupManifest backup, ImageReference disk)
+    {
+        if (backup.Snapshot == true || !disk.HasIdentity(backup.Image, backup.Disk))
+        {
+            return false;
+        }
+        return !disk.IsBranchWithoutId || backup.Alias == disk.Alias;
+    }
 
     /// <summary>Chooses the backup of a disk that this run has not saved. A rename may have begun a second series.</summary>
     /// <param name="backups">In the order of the catalog.</param>
@@ -113,13 +120,13 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     void Write(GuestArchive archive, IReadOnlyList<string> warnings, string folder, BackupCatalog catalog, IReadOnlyList<SavedDisk> saved)
     {
         var definition = archive.Definition;
-        if (!PortableXml.WritableDisks(definition).Any(disk => saved.Any(one => IsOf(one.Manifest, disk))))
+        if (!PortableXml.WritableReferences(definition).Any(disk => saved.Any(one => IsOf(one.Manifest, disk))))
         {
             return;
         }
-        var poolDisks = definition.Disks.Where(disk => PortableXml.ImageOf(disk) is not null).ToList();
+        var poolDisks = definition.Disks.Select(ImageReference.Of).OfType<ImageReference>().ToList();
         // A branch that was restored has its former id as its image.
-        catalog = catalog.Reread([.. poolDisks.SelectMany(disk => new[] { $"{PortableXml.ImageOf(disk)}", $"{PortableXml.IdOf(disk)}" })]);
+        catalog = catalog.Reread([.. poolDisks.SelectMany(disk => new[] { $"{disk.Image}", $"{disk.Id}" })]);
         bool IsNew(StoredBackup backup) => saved.Any(one => one.Reply.File == Path.GetFullPath(backup.File));
 
         // The catalog omits a manifest that it fails to read, and an older backup would then take its place.
@@ -128,7 +135,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         foreach (var disk in poolDisks)
         {
             var usable = backups.FindAll(one => IsOf(one.Manifest, disk) && (!disk.ReadOnly || catalog.ProblemOf(one) is null));
-            var backup = usable.Find(IsNew) ?? NewestOf(usable, PortableXml.AliasOf(disk), folder);
+            var backup = usable.Find(IsNew) ?? NewestOf(usable, disk.Alias, folder);
             if (backup is { Manifest: var manifest })
             {
                 entries.Add(new(disk.Target, manifest.Image, manifest.Id, manifest.Checkpoint, Path.GetFileName(backup.File)));

@@ -103,7 +103,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
     void CheckOriginals()
     {
         bool IsOriginal(VolumeReply volume) =>
-            PortableXml.WritableDisks(archive.Definition).Any(disk => GuestArchives.HasIdentity(disk, volume.Image, volume.Disk));
+            PortableXml.WritableReferences(archive.Definition).Any(disk => disk.HasIdentity(volume.Image, volume.Disk));
 
         if (copyName is null && Volumes.Find(one => one.ActiveOn is not [] && IsOriginal(one)) is { } used)
         {

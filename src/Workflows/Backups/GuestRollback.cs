@@ -73,8 +73,8 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             throw Refusal.NotFound($"{absence}, and another guest has that name. Restore a copy with --name.");
         }
         var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
-        var writable = PortableXml.WritableDisks(archive.Definition);
-        if (writable.Any(disk => tops.Exists(top => GuestArchives.HasIdentity(disk, top.Image, top.Disk))))
+        var writable = PortableXml.WritableReferences(archive.Definition);
+        if (writable.Any(disk => tops.Exists(top => disk.HasIdentity(top.Image, top.Disk))))
         {
             throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Word(name)}' first; otherwise omit "
                 + "--in-place.");

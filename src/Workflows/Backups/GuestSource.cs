@@ -4,6 +4,7 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -127,8 +128,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             if (restored.TryGetValue(disk.Target, out var volume))
             {
                 WarnOfAge(disk);
-                source.ReplaceAttributes(new XAttribute("image", volume.Image));
-                source.SetAttributeValue("alias", volume.Alias is null ? null : PlainText.Xml(volume.Alias));
+                RegisteredSource.Redirect(source, volume);
             }
             else if (!await unsaved.KeepAsync(disk, isSaved: archive.Disks.Any(one => one.Target == disk.Target)))
             {

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -13,12 +14,12 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
     /// <param name="isSaved">The backup has the disk, but a rollback has skipped it.</param>
     public async Task<bool> KeepAsync(DomainDisk disk, bool isSaved = false)
     {
-        if (PortableXml.ImageOf(disk) is null)
+        if (ImageReference.Of(disk) is not { } reference)
         {
             return KeepHostDisk(disk);
         }
         var cause = isSaved ? "is read-only and is not rolled back" : "is not in the backup";
-        var lack = $"{disk.Target} ({PortableXml.AliasOf(disk) ?? $"{PortableXml.IdOf(disk)}"}) {cause}";
+        var lack = $"{disk.Target} ({reference.Alias ?? $"{reference.Id}"}) {cause}";
         if (isCopy && !disk.ReadOnly || await FindAsync(disk) is not var (home, volume))
         {
             return LeaveOut(lack);
@@ -79,7 +80,7 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
     /// <summary>Asks the nodes, so that the checks apply to the volume that a start would use.</summary>
     async Task<(RestoreTarget Home, VolumeReply Volume)?> FindAsync(DomainDisk disk)
     {
-        var query = PortableXml.QueryFor($"{disk.Element}");
+        var query = RegisteredSource.QueryFor($"{disk.Element}");
         foreach (var home in domains)
         {
             await using var node = context.Connect(home.Url!);
@@ -99,9 +100,9 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         {
             return volume.Volume == source.Volume;
         }
-        var element = new DomainDisk(XElement.Parse(source.Portable));
-        var id = $"{PortableXml.ImageOf(element)}";
+        var found = ImageReference.Of(source);
+        var id = $"{found.Image}";
         return volume.Role == "internal" ? volume.Volume == id && volume.Image != id
-            : (volume.Image == id || volume.Volume == id) && volume.Alias == PortableXml.AliasOf(element);
+            : (volume.Image == id || volume.Volume == id) && volume.Alias == found.Alias;
     }
 }

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.References;
 using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Workflows.Imports;
@@ -14,7 +15,7 @@ namespace OvirtSpm.Workflows.Imports;
 sealed partial record LocalDisk(string Target, string Path, string Image, long SizeBytes, long NeededBytes)
 {
     /// <summary>Whether a layer is a volume of any storage domain: a permanent path, or what 'spm volume activate' prints.</summary>
-    public static bool IsInPool(DomainLayer layer) => DomainDisks.EndsWithUuid(layer.Path)
+    public static bool IsInPool(DomainLayer layer) => DiskPaths.EndsWithUuid(layer.Path)
         && (layer.Type == "network" || TwoUuids().IsMatch(LvmDeviceName.Unescape(layer.Path))
             || layer.Type != "volume" && layer.Path.Contains("disks/", StringComparison.Ordinal)
             && new FileInfo(layer.Path) is { Exists: false } or { LinkTarget: not null });

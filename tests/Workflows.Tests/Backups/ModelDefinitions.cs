@@ -1,6 +1,7 @@
 using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Tests.Backups;
 
@@ -23,7 +24,7 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
             case DefinitionAction.Find or DefinitionAction.Define:
                 return new(guest?.Describe());
             case DefinitionAction.Sources:
-                var id = $"{PortableXml.IdOf(DomainXml.Parse(step.Xml!).Disks[0])}";
+                var id = $"{ImageReference.Of(DomainXml.Parse(step.Xml!).Disks[0])?.Id}";
                 var named = (await node.VolumesAsync()).Where(one => VolumePart.IsTop(one) ? one.Disk == id : one.Volume == id);
                 return new(Disks: [.. named.Select(one => new DiskSourceReply("", "", "") { Volume = one.Volume })]);
             case DefinitionAction.RanLast:

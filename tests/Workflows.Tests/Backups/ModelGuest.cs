@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Tests.Backups;
 
@@ -47,7 +48,7 @@ sealed class ModelGuest(string name, Guid uuid)
         Disks.Clear();
         foreach (var disk in PortableXml.WritableDisks(archive.Definition))
         {
-            Disks[disk.Target] = $"{PortableXml.IdOf(disk)}";
+            Disks[disk.Target] = $"{ImageReference.Of(disk)?.Id}";
         }
     }
 
