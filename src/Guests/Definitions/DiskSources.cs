@@ -10,7 +10,7 @@ namespace OvirtSpm.Guests.Definitions;
 sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDomains others)
 {
     readonly LiveHost host = disks.Host;
-    readonly DomainEditor editor = new(disks.Host, poolDisks);
+    readonly DiskElements elements = new(disks.Host, poolDisks);
 
     /// <param name="stored">Supplies the disks whose paths have become invalid through a merge or move on another host.</param>
     public async Task<DomainXml> MakePortableAsync(DomainXml domain, DomainXml? stored = null)
@@ -150,7 +150,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
                 var writer = withWriters && !disk.ReadOnly && await disks.Peers.WriterAsync(top.Uuid) is { } id
                     ? (await disks.Peers.NameAsync(id)).Called : null;
                 var portable = RegisteredSource.Element(disk, top, map);
-                found.Add(new(disk.Target, $"{portable}", $"{editor.Render(disk, top, all)}", writer) { Volume = top.Name });
+                found.Add(new(disk.Target, $"{portable}", $"{elements.Render(disk, top, all)}", writer) { Volume = top.Name });
             }
         }
         return found;

@@ -5,8 +5,7 @@ using OvirtSpm.Guests.References;
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>The node's part of <c>spm guest import</c>. A switch is one request, so that it completes even if its client is gone.</summary>
-/// <param name="adopt">Attaches an active disk to a running guest, and watches that guest.</param>
-sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid, string?, VolumeInfo, Task> adopt)
+sealed class DiskImports(AttachmentService disks, DiskElements elements, GuestAttachments attachments)
 {
     readonly LiveHost host = disks.Host;
 
@@ -70,17 +69,17 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
         {
             await host.Libvirt.PivotAsync(domain.Uuid, disk.Target);
         }
-        await editor.RedefineAsync(domain.Uuid, pairs.ToDictionary(pair => pair.Disk.Target, pair => pair.Top), all);
+        await RedefineAsync(domain.Uuid, pairs.ToDictionary(pair => pair.Disk.Target, pair => pair.Top), all);
         foreach (var (_, top) in pairs)
         {
-            await adopt(domain.Uuid, domain.Name, top);
+            await attachments.AdoptAsync(domain.Uuid, domain.Name, top);
         }
     }
 
     async Task DefineAsync(DomainXml domain, Dictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
     {
         var before = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
-        await editor.RedefineAsync(domain.Uuid, tops, all);
+        await RedefineAsync(domain.Uuid, tops, all);
         // A guest that started just before the new definition is writing to the old files.
         if (await host.Libvirt.CurrentAsync($"{domain.Uuid}") is { IsRunning: true } started
             && started.Disks.Any(disk => tops.ContainsKey(disk.Target) && host.VolumeAt(disk.Layers[0].Path) is null))
@@ -88,5 +87,20 @@ sealed class DiskImports(AttachmentService disks, DomainEditor editor, Func<Guid
             await host.Libvirt.DefineAsync(before);
             throw Changed(domain);
         }
+    }
+
+    /// <summary>Gives disks of a domain's definition new sources, in one step.</summary>
+    /// <param name="tops">The new top volumes, by target device name.</param>
+    async Task RedefineAsync(Guid domain, Dictionary<string, VolumeInfo> tops, IReadOnlyList<VolumeInfo> all)
+    {
+        var stored = await host.Libvirt.DefinitionAsync($"{domain}");
+        foreach (var disk in stored.Disks.Where(disk => tops.ContainsKey(disk.Target)))
+        {
+            // The running guest may be on a socket only because of its cache mode, which the definition corrects.
+            var top = tops[disk.Target];
+            var element = DiskElements.Renewed(disk, elements.Element(top, all, host.Volumes.PresentNext(top)));
+            DriveEntry.ReplaceDrive(stored, disk, element, DiskMap.Of(all).AddressOf(top));
+        }
+        await host.Libvirt.DefineAsync(stored);
     }
 }

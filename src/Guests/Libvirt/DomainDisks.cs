@@ -10,6 +10,10 @@ namespace OvirtSpm.Guests.Libvirt;
 sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
 {
     public const string LibvirtPool = "spm";
+    public const string MergeAdvice = "Merge it first with 'virsh blockcommit --active --pivot --delete'.";
+
+    /// <summary>libvirt's definition of the storage pool, which <c>spm libvirt setup</c> creates.</summary>
+    public const string PoolDefinition = $"/etc/libvirt/storage/{LibvirtPool}.xml";
 
     public IReadOnlyList<PoolDisk> Of(DomainXml domain) =>
     [
@@ -20,6 +24,10 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
            where above == 0 || above > 0 && links.Contains(disk.Layers[above].Path)
            select new PoolDisk(disk, above, names[above..]),
     ];
+
+    /// <returns>The domain's first element that stands for this volume.</returns>
+    public PoolDisk? Find(DomainXml domain, VolumeInfo top, DiskMap disks) =>
+        Of(domain).FirstOrDefault(disk => disk.TopIn(disks)?.Uuid == top.Uuid);
 
     /// <summary>The domain's local files that are named like the paths of the pool's disks.</summary>
     public List<string> ForeignFilesOf(DomainXml domain) =>

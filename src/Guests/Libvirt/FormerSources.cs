@@ -11,7 +11,7 @@ namespace OvirtSpm.Guests.Libvirt;
 /// That version named a disk that had a branch by its top volume, which the next revert or merge deletes, and wrote no
 /// <see cref="SourceLabel"/>. A migration can bring such a definition at any time.
 /// </remarks>
-sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor editor, GuestDefinitions registered)
+sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements elements, GuestDefinitions registered)
 {
     readonly string folder = LibvirtFiles.DefinitionFolder(host.Libvirt.Root);
     DateTime examined;
@@ -53,7 +53,7 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
         var stored = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
         foreach (var element in CorrectionsOf(stored, record, all, map))
         {
-            await editor.StoreAsync(stored, element);
+            await host.Libvirt.UpdateAsync(stored.Uuid, DomainPart.Stored, element);
         }
     }
 
@@ -93,7 +93,7 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DomainEditor ed
                 var needsSuffix = (isTop || disk.Xml.ReadOnly) && SourceLabel.SuffixOf(map.AddressOf(top), top).Length > 0;
                 if (namesVolume || needsSuffix && !disk.Reference.HasLabel)
                 {
-                    yield return editor.Relinked(disk.Xml, top, all);
+                    yield return elements.Relinked(disk.Xml, top, all);
                 }
             }
             else if ((isTop || isSnapshot) && SourceLabel.IsMissing(disk.Xml) && !domain.HasOwnMonitor

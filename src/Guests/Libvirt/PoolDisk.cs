@@ -13,6 +13,16 @@ sealed record PoolDisk(DomainDisk Xml, int Above, IReadOnlyList<LayerName?> Name
 
     public IEnumerable<Guid> Ids => Reference.Layers.Select(layer => layer.Id);
 
+    /// <summary>The name of the uppermost permanent path among the layers, and its depth; null if there is none.</summary>
+    public (string Name, int Depth)? PermanentLink
+    {
+        get
+        {
+            var depth = Names.ToList().FindIndex(name => name is { IsDisk: true });
+            return depth < 0 ? null : (Path.GetFileName(Layers.ElementAt(depth).Path), depth);
+        }
+    }
+
     /// <returns>The volume that the element stands for now; null if its disk is gone.</returns>
     public VolumeInfo? TopIn(DiskMap disks) => DiskResolver.Resolve(Reference, disks).Volume;
 }

@@ -72,7 +72,7 @@ static class LibvirtSetup
         [
             IsHookOutdated ? Wrong("libvirt", $"{Hook} is outdated, and does not protect all guests. {Fix}") :
             HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
-            File.Exists(LibvirtGuests.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
+            File.Exists(DomainDisks.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
                 : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
         ];
         if (!LibvirtDomain.IsInstalled || ProcessRunner.Find("virsh") is null)

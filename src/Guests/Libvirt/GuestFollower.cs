@@ -1,0 +1,175 @@
+using OvirtSpm.Coordination;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>The loop that keeps the attachments in step with libvirt's guests. It makes up for hook calls that were lost.</summary>
+sealed class GuestFollower(
+    AttachmentService disks, GuestAttachments attachments, GuestStop stop, PlugLock plugging, SavedGuests saved,
+    GuestDefinitions definitions)
+{
+    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
+
+    readonly LiveHost host = disks.Host;
+
+    public async Task RunAsync(CancellationToken ending)
+    {
+        Dictionary<string, Check> checks = [];
+        for (; !ending.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, ending))
+        {
+            if (!disks.IsReady)
+            {
+                continue;
+            }
+            var states = StatesOfWatchedGuests();
+            var attached = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one => one.Guest);
+            checks = attached.Union(states.Keys).ToDictionary(
+                guest => guest, guest => NextCheck(guest, checks.GetValueOrDefault(guest), states.GetValueOrDefault(guest), ending));
+        }
+    }
+
+    Dictionary<string, GuestState> StatesOfWatchedGuests() => host.Guests.Watches()
+        .Where(one => LibvirtAddress.DomainOf(one.Asked.Qmp) is not null)
+        .DistinctBy(one => one.Asked.Qmp)
+        .ToDictionary(one => one.Asked.Qmp, one => one.Watch.State);
+
+    Check NextCheck(string guest, Check? last, GuestState? state, CancellationToken ending)
+    {
+        if (last is { Running.IsCompleted: false })
+        {
+            return last;
+        }
+        if (state is not { Connected: true })
+        {
+            return new Check(TryAsync(() => ReconcileAsync(guest), AskAgain, ending), Files: null);
+        }
+        if (last is not null && ReferenceEquals(last.Files, state.Files))
+        {
+            return last;
+        }
+        return new Check(TryAsync(() => FollowPollAsync(guest, state), TimeSpan.Zero, ending), state.Files);
+    }
+
+    async Task TryAsync(Func<Task> step, TimeSpan rest, CancellationToken ending)
+    {
+        try
+        {
+            await step();
+        }
+        catch (Exception later) when (later is Refusal or IOException or UnauthorizedAccessException)
+        {
+            host.Log.Warn($"libvirt's guests and their disks cannot be compared now: {later.Message}");
+        }
+        await Pause.ForAsync(rest, host.Clock, ending);
+    }
+
+    /// <summary>Checks a guest that has no connected watch: it is starting, libvirt is down, or its stop was missed.</summary>
+    async Task ReconcileAsync(string guest)
+    {
+        var own = disks.List.All.FindAll(one => one.Guest == guest && !one.HasEnded);
+        var isActive = await host.Guests.Libvirt!.IsActiveAsync(LibvirtAddress.DomainOf(guest)!.Value, host.Ending);
+        if (isActive == false)
+        {
+            await stop.EndAsync(guest, own);
+            return;
+        }
+        if (own.Find(one => disks.List.Current(one) is { HasEnded: false }) is { GuestName: { } name })
+        {
+            attachments.Watch(guest, name);
+        }
+        if (isActive == true)
+        {
+            // Grant access to the new sockets first. QEMU reads an image with bitmaps in order to describe it, so the watch cannot connect
+            // until QEMU can open them.
+            var all = await host.Volumes.ReadAsync();
+            var tops = own.Select(one => DiskMap.Of(all).FindAddress(one.Disk)).OfType<VolumeInfo>();
+            host.AdmitToSockets(tops.SelectMany(top => SnapshotList.ChainOf(top, all)));
+        }
+    }
+
+    /// <summary>Runs after each poll of a guest: records external snapshots, and detaches unplugged disks.</summary>
+    async Task FollowPollAsync(string guest, GuestState state)
+    {
+        stop.ForgetStarting(guest);
+        disks.List.Update(disks.List.All.FindAll(one => one.Guest == guest), one => WithCover(one, state));
+        var open = VolumesAt(state.Files);
+        AdmitAgain(state.Files);
+        if (disks.List.All.Exists(one => one.Guest == guest && IsCurrentWriter(one)))
+        {
+            // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
+            await saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume) && MustBeOpen(one));
+        if (!missing.IsEmpty && !plugging.IsHeld)
+        {
+            await ReleaseMissingAsync(guest, missing);
+        }
+    }
+
+    static bool IsCurrentWriter(Attachment one) => one is { HasEnded: false, State: AttachmentState.Writer };
+
+    static Attachment WithCover(Attachment one, GuestState state) =>
+        IsCurrentWriter(one) ? one with { IsCovered = state.Covered.Any(covered => covered.Volume == one.Volume) } : one;
+
+    bool MustBeOpen(Attachment one)
+    {
+        var isSettled = one is { HasEnded: false, Peer: null, State: AttachmentState.Writer or AttachmentState.Reader };
+        return isSettled && !host.Volumes.IsPostponed(one.Volume) && !disks.IsInTask(one);
+    }
+
+    HashSet<Guid> VolumesAt(IEnumerable<string> files) => [.. files.Select(host.VolumeAt).OfType<Guid>()];
+
+    /// <summary>A restarted node has created new sockets.</summary>
+    void AdmitAgain(IEnumerable<string> files)
+    {
+        foreach (var socket in files.Where(file => file.EndsWith(".sock", StringComparison.Ordinal)))
+        {
+            if (host.VolumeAt(socket) is { } volume)
+            {
+                host.QemuAccess.Admit(new DiskLayer(volume, socket, IsDevice: false, IsRaw: false, ReadOnly: false));
+            }
+        }
+    }
+
+    async Task ReleaseMissingAsync(string guest, IEnumerable<Attachment> missing)
+    {
+        var map = DiskMap.Of(await host.Volumes.ReadAsync());
+        if (host.Guests.At(guest).Watch?.Session is not { } session)
+        {
+            return;
+        }
+        // Poll again, because the last poll may predate a hot-plug or a restart of the guest.
+        var open = VolumesAt((await session.PollAsync(null, PollScope.None, host.Ending)).Files);
+        List<Attachment> unplugged = [];
+        foreach (var one in missing.Where(one => !open.Contains(one.Volume) && !disks.IsInTask(one)))
+        {
+            if (map.FindAddress(one.Disk) is { } top && open.Contains(top.Uuid))
+            {
+                disks.List.Update([one], merged => merged with { Volume = top.Uuid });
+                continue;
+            }
+            unplugged.Add(one);
+        }
+        // A disk that another program keeps open must not hold back the others.
+        await Task.WhenAll(unplugged.Select(ReleaseAsync));
+    }
+
+    async Task ReleaseAsync(Attachment unplugged)
+    {
+        if (!await definitions.TryReleaseAsync(unplugged))
+        {
+            return;
+        }
+        if (unplugged.State == AttachmentState.Reader && LibvirtFiles.PidOf(host.Libvirt.Root, unplugged.GuestName) is { } qemu)
+        {
+            host.Volumes.NoteClosed(unplugged.Volume, qemu);
+        }
+        await disks.DetachAsync(unplugged);
+        host.Guests.At(unplugged.Guest).Watch?.RefreshDisks();
+    }
+
+    /// <param name="Files">The files of the poll that the check is for. Each poll has a list of its own.</param>
+    sealed record Check(Task Running, object? Files);
+}

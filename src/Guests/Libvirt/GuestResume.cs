@@ -1,0 +1,37 @@
+using OvirtSpm.Guests.Attachments;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>G7: the hook's <c>restore</c> call, which comes before the <c>prepare</c> call of a saved guest.</summary>
+sealed class GuestResume(AttachmentService disks, DomainDisks poolDisks, DiskElements elements, GuestStop stop, SavedGuests saved)
+{
+    /// <returns>The saved domain's disk elements, with the chains that the disks have now.</returns>
+    /// <exception cref="Refusal">A disk is gone, or may have changed since the save.</exception>
+    public async Task<List<string>> CheckAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    {
+        disks.RefuseUnready(needsHostId: true);
+        await stop.EndMissedRunAsync(LibvirtAddress.Of(domain.Uuid));
+        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
+        var sources = saved.FindDisks(domain, found, all);
+        await saved.RequireUnchangedAsync(domain, sources, all);
+        List<string> current = [];
+        foreach (var (disk, top, _) in sources.Where(one => one.Disk.Above == 0))
+        {
+            if (!disk.Xml.ReadOnly)
+            {
+                current.Add($"{elements.Current(disk, top!, all)}");
+            }
+            else if (IsOutdatedReader(disk, top!, all))
+            {
+                current.Add($"{elements.Relinked(disk.Xml, top!, all)}");
+            }
+        }
+        return current;
+    }
+
+    bool IsOutdatedReader(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
+    {
+        var isActivatedByHand = !poolDisks.IsLinked(disk) && disk.Layers.First().Type != "network";
+        return !isActivatedByHand && !SnapshotList.ChainOf(top, all).Select(layer => layer.Uuid).SequenceEqual(disk.Ids);
+    }
+}

@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>The hook's <c>prepare</c> call: checks and attaches the disks of a domain that starts, migrates in or is restored.</summary>
+sealed class GuestStart(
+    AttachmentService disks, DomainDisks poolDisks, GuestAttachments attachments, SavedGuests saved, GuestDefinitions definitions)
+{
+    static readonly TimeSpan MigrationNoteLasts = TimeSpan.FromMinutes(10);
+
+    readonly LiveHost host = disks.Host;
+
+    /// <summary>When libvirt announced each incoming migration. Its <c>prepare</c> call looks like that of a start.</summary>
+    readonly ConcurrentDictionary<Guid, long> migrations = [];
+
+    public void ExpectMigration(Guid domain) => migrations[domain] = host.Clock.GetTimestamp();
+
+    public void ForgetMigration(Guid domain) => migrations.TryRemove(domain, out _);
+
+    /// <returns>The step that a registered guest needs next.</returns>
+    public async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    {
+        var isIncoming = migrations.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrationNoteLasts;
+        if (poolDisks.IsManagedByHand(domain, found))
+        {
+            return await CheckOnlyAsync(domain, found, isIncoming);
+        }
+        disks.RefuseUnready(needsHostId: true);
+        var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !isIncoming);
+        var verified = await attachments.VerifyAsync(domain, found, all, isIncoming);
+        RefuseRepeatedDisk(domain, verified);
+        saved.Begin(domain);
+        var next = DefinitionAction.Begin;
+        foreach (var disk in verified)
+        {
+            var attachment = await attachments.AttachAsync(domain, disk, all, isIncoming);
+            if (attachment.State == AttachmentState.Incoming)
+            {
+                next = DefinitionAction.Arrive;
+            }
+        }
+        ForgetMigration(domain.Uuid);
+        attachments.Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
+        return definitions.MayBeRegistered(domain, all) ? next : null;
+    }
+
+    /// <summary>This guest is activated, watched and migrated manually, so only check that its disks are current.</summary>
+    async Task<DefinitionAction?> CheckOnlyAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isIncoming)
+    {
+        var all = await host.Volumes.ReadAsync();
+        await attachments.VerifyAsync(domain, found, all, isIncoming);
+        return definitions.MayBeRegistered(domain, all) ? DefinitionAction.Begin : null;
+    }
+
+    static void RefuseRepeatedDisk(DomainXml domain, List<VerifiedDisk> verified)
+    {
+        foreach (var drives in verified.GroupBy(one => one.Top, one => one.Disk.Xml))
+        {
+            if (drives.Count() > 1 && drives.Any(drive => !drive.ReadOnly))
+            {
+                throw Refusal.Conflict($"{string.Join(" and ", drives.Select(drive => drive.Target))} of domain '{domain.Name}' are the "
+                    + "same disk. Remove one of them with 'virsh detach-disk'.");
+            }
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using OvirtSpm.Coordination;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>The loop that offers libvirt a permanent path for each disk, and keeps the sources in its domains current.</summary>
+sealed class PathUpkeep(
+    AttachmentService disks, DomainDisks poolDisks, DiskElements elements, DiskMetadata metadata, SavedGuests saved,
+    GuestDefinitions definitions)
+{
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(30), ReadyPoll = TimeSpan.FromSeconds(1);
+
+    readonly LiveHost host = disks.Host;
+    readonly FormerSources formerSources = new(disks.Host, poolDisks, elements, definitions);
+    bool hasConvertedSaves;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            var isReady = disks.IsReady;
+            if (isReady)
+            {
+                await TryAsync(RunRoundAsync);
+            }
+            await Pause.ForAsync(isReady ? Interval : ReadyPoll, host.Clock, stop);
+        }
+    }
+
+    /// <summary>Creates a path for every disk of the pool, and removes those of deleted disks.</summary>
+    public async Task PublishAsync()
+    {
+        var all = await host.Volumes.ReadAsync();
+        var map = DiskMap.Of(all);
+        host.Links.Create();
+        host.Links.Inspect();
+        foreach (var top in map.Tops.Where(top => NeedsPath(top, map)))
+        {
+            var name = DiskPaths.LinkName(map.AddressOf(top), top);
+            if (!host.Links.IsForeign(host.Links.PathOf(name)))
+            {
+                host.Links.Offer(name);
+            }
+        }
+        var known = all.SelectMany(volume => new[] { volume.Uuid, volume.Slot?.Image ?? default, map.AddressOf(volume) }).ToHashSet();
+        host.Links.Prune((_, id, isLink) => isLink || known.Contains(id));
+    }
+
+    public async Task RunRoundAsync()
+    {
+        if (File.Exists(host.Libvirt.Root + DomainDisks.PoolDefinition))
+        {
+            await PublishAsync();
+        }
+        else
+        {
+            host.Links.Inspect();
+        }
+        if (!hasConvertedSaves)
+        {
+            await ConvertEarlierSavesAsync();
+            hasConvertedSaves = true;
+        }
+        if (host.Libvirt.CanReadFiles)
+        {
+            await TryAsync(formerSources.ReplaceAsync);
+            await metadata.RecordAllAsync();
+        }
+    }
+
+    Task ConvertEarlierSavesAsync()
+    {
+        var saves = new Lazy<List<DomainXml>>(() => host.Libvirt.CanReadFiles ? LibvirtFiles.Saved(host.Libvirt.Root) : []);
+        return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest)
+            .SelectMany(domain => saved.FindDisks(domain, poolDisks.Of(domain).Where(disk => disk.Xml.ReadOnly), all))
+            .Select(one => one.Top).OfType<VolumeInfo>());
+    }
+
+    bool NeedsPath(VolumeInfo top, DiskMap map) =>
+        top.IsUsable && map.PartOf(top) != DiskPart.GuestRecord && !host.Volumes.Present(top).IsSocket;
+
+    /// <summary>No failure ends the loop, because the next round may succeed.</summary>
+    async Task TryAsync(Func<Task> step)
+    {
+        try
+        {
+            await step();
+        }
+        catch (Exception later)
+        {
+            Defects.Note(later, "maintaining the paths of disks");
+            host.Log.Warn($"libvirt's guests and their disks cannot be compared now: {later.Message}");
+        }
+    }
+}
