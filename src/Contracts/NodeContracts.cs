@@ -20,6 +20,7 @@ namespace OvirtSpm.Contracts;
 /// <param name="StaleWrites">The number of late metadata writes by a former SPM that this node has detected and repaired.</param>
 /// <param name="DeposedHostId">Set while this node is the interim SPM: the former SPM, which may still write.</param>
 /// <param name="LeaderMayBeDeposed">Another host is the SPM, and quick takeover would replace it within seconds.</param>
+/// <param name="PendingUpgrades">The conversions from earlier releases that this node could not complete yet.</param>
 public sealed record StatusReply(
     string Domain,
     int HostId,
@@ -54,7 +55,8 @@ public sealed record StatusReply(
     string Kind = "block",
     DataPathReply? DataPath = null,
     int? DeposedHostId = null,
-    bool LeaderMayBeDeposed = false);
+    bool LeaderMayBeDeposed = false,
+    IReadOnlyList<string>? PendingUpgrades = null);
 
 /// <summary>The path that guest I/O takes to a LUN.</summary>
 /// <param name="Activation">How the next volume will be activated: <c>dm</c> or <c>nbd</c>.</param>

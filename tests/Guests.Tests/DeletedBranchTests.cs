@@ -4,6 +4,7 @@ using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Guests.Upgrades;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;

@@ -7,6 +7,7 @@ using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Guests.Upgrades;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
 
@@ -26,6 +27,12 @@ public sealed class EarlierRecordTests
 
         Assert.True(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
         Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
+        Assert.Equal([Upgrade.Records.Describe()], PendingUpgradesOf(site));
+
+        site.Announce(site.World.Source);
+        site.Wait(35);
+
+        Assert.Null(PendingUpgradesOf(site));
     }
 
     [Fact]
@@ -142,7 +149,8 @@ public sealed class EarlierRecordTests
 
         var converted = site.World.Await(host.CallAsync(async _ =>
         {
-            await new SavedGuests(host.Attachments!.Host, host.SavedFolder).ConvertEarlierRecordsAsync((_, _) => []);
+            var live = host.Attachments!.Host;
+            await new FormerSaves(live, TestVolumes.PoolDisks, new SavedGuests(live, host.SavedFolder)).ConvertAllAsync();
             return File.ReadAllText(file);
         }));
 
@@ -168,6 +176,9 @@ public sealed class EarlierRecordTests
 
         Assert.Equal(savedTop, save.DisksIn([overlay, parent]).FindDisk(overlay.Slot.Image)?.Alias);
     }
+
+    static IReadOnlyList<string>? PendingUpgradesOf(GuestSite site) =>
+        site.World.Await(site.World.Spm.CallAsync(node => Task.FromResult(node.Status()))).PendingUpgrades;
 
     /// <returns>The branch's id.</returns>
     static async Task<Guid> RegisterOnBranchAsync(GuestSite site)

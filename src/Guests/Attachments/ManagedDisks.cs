@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -198,6 +199,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     async Task ReplaceFormerIdsAsync()
     {
         hasCurrentIds = await FormerDiskIds.ReplaceAsync(disks);
+        host.Upgrades.Report(Upgrade.DiskIds, isPending: !hasCurrentIds);
         if (!hasCurrentIds)
         {
             await Pause.ForAsync(Retry, host.Clock, host.Ending);

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -17,6 +17,7 @@ sealed class DefinitionUpkeep(
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
     readonly LiveHost host = disks.Host;
+    readonly FormerRecords formerRecords = new(disks.Host, store, sources);
     readonly ConcurrentDictionary<(Guid Volume, string What), string> problems = [];
 
     /// <summary>The guest volumes that had no valid record in the last round.</summary>
@@ -64,32 +65,18 @@ sealed class DefinitionUpkeep(
         // A guest that is being registered has its volume before its record, so a missing record counts only in a second round.
         var missingBefore = missing;
         missing = [.. guests.Where(guest => guest.Record is null).Select(guest => guest.Volume.Uuid)];
+        var areComplete = true;
         foreach (var guest in guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)))
         {
             await PublishAsync(guest, all);
-            await TryAsync(guest, Completing, () => RecordDiskIdsAsync(guest, all));
+            await TryAsync(guest, Completing, async () => areComplete &= await formerRecords.CompleteAsync(guest, all));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
+        host.Upgrades.Report(Upgrade.Records, isPending: !areComplete);
         await doubles.RecheckAsync(DiskMap.Of(all));
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);
-        }
-    }
-
-    /// <summary>Completes a record of version 1.1.0. The guest is the same, so its revision stays.</summary>
-    async Task RecordDiskIdsAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo> all)
-    {
-        if (guest.Record is not { IsMoving: false } || await sources.TryAddIdsAsync(guest.Definition, all) is not { } completed)
-        {
-            return;
-        }
-        // R41: an SPM of 1.1.0 can pass a disk's id on to its branch. The support for rollbacks marks a later release.
-        var mayHaveIds = await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks);
-        var xml = mayHaveIds ? completed : await sources.TryMarkBranchesAsync(guest.Definition, completed, all);
-        if (xml is not null && host.Membership.IsValid)
-        {
-            await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{xml.Root}" } : null);
         }
     }
 

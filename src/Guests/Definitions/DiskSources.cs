@@ -36,39 +36,6 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         });
     }
 
-    /// <summary>Adds what a record of 1.1.0 lacks: the id of a disk that it names by alias or top volume, and a snapshot's time.</summary>
-    /// <returns>Null if there is no such disk.</returns>
-    public async Task<DomainXml?> TryAddIdsAsync(DomainXml portable, IReadOnlyList<VolumeInfo>? all = null)
-    {
-        var map = all is null ? null : DiskMap.Of(all);
-        bool MayLackOwner(Guid image) => map is not null && map.FindDisk(image) is null;
-
-        var doubtful = portable.Disks.Where(disk => ImageReference.Of(disk) is { } recorded
-            && (recorded.IsBranchWithoutId || !recorded.HasLabel && (disk.ReadOnly || MayLackOwner(recorded.Image)))).ToList();
-        var found = doubtful is [] ? [] : await ResolveAsync(portable, all);
-        var targets = doubtful.FindAll(disk => found.TryGetValue(disk.Target, out var one) && Completes(one.Source, disk))
-            .ConvertAll(disk => disk.Target);
-        return targets is [] ? null : PortableXml.Edit(portable, copy =>
-        {
-            foreach (var disk in copy.Disks.Where(disk => targets.Contains(disk.Target)))
-            {
-                disk.Element.ReplaceWith(XElement.Parse(found[disk.Target].Source.Portable));
-            }
-        });
-    }
-
-    /// <inheritdoc cref="RegisteredSource.MarkAsBranch"/>
-    /// <param name="completed">The same definition with the disks' ids.</param>
-    /// <returns>Null if no disk needs the mark.</returns>
-    public async Task<DomainXml?> TryMarkBranchesAsync(DomainXml recorded, DomainXml completed, IReadOnlyList<VolumeInfo> all)
-    {
-        var targets = recorded.Disks.Where((disk, at) => ImageReference.Of(disk)?.Id != ImageReference.Of(completed.Disks[at])?.Id)
-            .Where(disk => !ImageReference.Of(disk)!.IsBranchWithoutId).Select(disk => disk.Target).ToList();
-        // A reader's element can name a volume instead of an image, and would no longer be found with the mark.
-        var found = targets is [] ? [] : await ResolveAsync(MarkBranches(recorded, targets), all);
-        return targets.FindAll(found.ContainsKey) is [_, ..] marked ? MarkBranches(recorded, marked) : null;
-    }
-
     /// <exception cref="Refusal">A disk was not found.</exception>
     public async Task<DomainXml> RenderAsync(DomainXml portable, string? revision, IReadOnlyList<VolumeInfo>? all = null)
     {
@@ -191,16 +158,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return Labelled(disk => confirmed.Any(one => one.ReadOnly && one.Target == disk.Target));
     }
 
-    static DomainXml MarkBranches(DomainXml recorded, List<string> targets) =>
-        PortableXml.Edit(recorded, copy => copy.Disks.Where(disk => targets.Contains(disk.Target)).ToList().ForEach(RegisteredSource.MarkAsBranch));
-
     static Guid IdOf(DiskSourceReply source) => ImageReference.Of(source).Id;
-
-    static bool Completes(DiskSourceReply source, DomainDisk recorded)
-    {
-        var (current, former) = (ImageReference.Of(source), ImageReference.Of(recorded)!);
-        return former.IsBranchWithoutId || current.HasLabel || $"{former.Id}" == source.Volume && former.Id != current.Id;
-    }
 
     static bool MayBeInPool(DomainDisk disk) =>
         ImageReference.Of(disk) is not null || disk.Layers is [var top, ..] && DiskPaths.EndsWithUuid(top.Path);

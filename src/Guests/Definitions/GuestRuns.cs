@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -13,6 +14,7 @@ sealed class GuestRuns(
     static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     readonly LiveHost host = disks.Host;
+    readonly FormerRecords formerRecords = new(disks.Host, store, sources);
 
     /// <summary>When each running guest's files were last read.</summary>
     readonly ConcurrentDictionary<Guid, long> reads = [];
@@ -265,7 +267,7 @@ sealed class GuestRuns(
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
                 + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
         }
-        var registered = RunDisks.Of(await sources.TryAddIdsAsync(guest.Definition) ?? guest.Definition);
+        var registered = await formerRecords.WritableIdsAsync(guest.Definition);
         if (attached is [] && registered is [])
         {
             throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one, or run "

@@ -6,19 +6,18 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>R52: keeps each <see cref="DriveEntry"/> of libvirt's domains current.</summary>
 sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
 {
-    readonly string[] folders = [LibvirtFiles.DefinitionFolder(host.Libvirt.Root), LibvirtFiles.RunningFolder(host.Libvirt.Root)];
     readonly SemaphoreSlim writing = new(1);
     DateTime[] examined = [];
 
     /// <summary>Records the sources that users, libvirt or an earlier version have written since the last call.</summary>
-    public async Task RecordAllAsync()
+    public async Task RecordAllAsync(params DomainScan[] scans)
     {
-        var modified = Array.ConvertAll(folders, Directory.GetLastWriteTimeUtc);
+        var modified = Array.ConvertAll(scans, scan => scan.Modified);
         if (modified.SequenceEqual(examined))
         {
             return;
         }
-        var outdated = folders.SelectMany(folder => LibvirtFiles.In(folder, "*.xml"))
+        var outdated = scans.SelectMany(scan => scan.Read())
             .Where(domain => Unrecorded(domain, null).Any() || DriveEntry.Leftovers(domain).Any());
         foreach (var domain in outdated.Select(one => one.Uuid).Distinct())
         {

@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -43,6 +44,8 @@ sealed class LibvirtGuests : ILibvirtGuests
     }
 
     public GuestDefinitions Definitions { get; }
+
+    public PendingUpgrades Upgrades => disks.Host.Upgrades;
 
     public async Task<LibvirtReply> HookAsync(LibvirtHookRequest request)
     {

@@ -3,6 +3,7 @@ using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -49,7 +50,7 @@ sealed class PathUpkeep(
         host.Links.Prune((_, id, isLink) => isLink || known.Contains(id));
     }
 
-    public async Task RunRoundAsync()
+    async Task RunRoundAsync()
     {
         if (File.Exists(host.Libvirt.Root + DomainDisks.PoolDefinition))
         {
@@ -61,22 +62,15 @@ sealed class PathUpkeep(
         }
         if (!hasConvertedSaves)
         {
-            await ConvertEarlierSavesAsync();
+            await new FormerSaves(host, poolDisks, saved).ConvertAllAsync();
             hasConvertedSaves = true;
         }
         if (host.Libvirt.CanReadFiles)
         {
-            await TryAsync(formerSources.ReplaceAsync);
-            await metadata.RecordAllAsync();
+            var defined = new DomainScan(LibvirtFiles.DefinitionFolder(host.Libvirt.Root));
+            await TryAsync(() => formerSources.ReplaceAsync(defined));
+            await metadata.RecordAllAsync(defined, new DomainScan(LibvirtFiles.RunningFolder(host.Libvirt.Root)));
         }
-    }
-
-    Task ConvertEarlierSavesAsync()
-    {
-        var saves = new Lazy<List<DomainXml>>(() => host.Libvirt.CanReadFiles ? LibvirtFiles.Saved(host.Libvirt.Root) : []);
-        return saved.ConvertEarlierRecordsAsync((guest, all) => saves.Value.Where(domain => domain.Uuid == guest)
-            .SelectMany(domain => saved.FindDisks(domain, poolDisks.Of(domain).Where(disk => disk.Xml.ReadOnly), all))
-            .Select(one => one.Top).OfType<VolumeInfo>());
     }
 
     bool NeedsPath(VolumeInfo top, DiskMap map) =>

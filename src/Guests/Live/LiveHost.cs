@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Upgrades;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;
@@ -25,6 +26,8 @@ sealed record LiveHost(
     public required QemuAccess QemuAccess { get; init; }
 
     public required ILibvirtDomains Libvirt { get; init; }
+
+    public PendingUpgrades Upgrades { get; } = new();
 
     public required PoolHooks Hooks { get; init; }
 

@@ -92,7 +92,8 @@ sealed class NodeService : INodeService
             node.Membership.Identity.Url, NodeAddress.IsForOwnHostOnly(node.Membership.Identity.Url),
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
-            Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed, LeaderMayBeDeposed: silence?.MayBeDeposed ?? false);
+            Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed, LeaderMayBeDeposed: silence?.MayBeDeposed ?? false,
+            PendingUpgrades: GuestOperations?.Libvirt.Upgrades.Describe());
     }
 
     public async Task<StatusReply> ReadStatusAsync()

@@ -32,6 +32,7 @@ static class PoolCheck
             status.LeaderName is { } spm ? Finding.Fine("SPM", spm)
                 : Finding.Wrong("SPM", $"none at the moment; another host takes over within {status.FailoverBoundSeconds:0} s"),
             .. status.Warnings.Select(warning => Finding.Wrong("node", warning)),
+            .. (status.PendingUpgrades ?? []).Select(pending => Finding.Fine("upgrade", pending)),
             .. others.Where(host => host.Kind == "node" && host.Build is not null && host.Build != own.Build)
                 .Select(host => Finding.Wrong("version",
                     $"'{host.Name}' runs version {host.Build}, this host {own.Build}. Update the hosts one at a time")),

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace OvirtSpm.Guests.Libvirt;
+namespace OvirtSpm.Guests.Upgrades;
 
 /// <summary>The disks that version 1.1.0 recorded when a guest stopped.</summary>
 /// <remarks>

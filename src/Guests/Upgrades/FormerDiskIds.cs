@@ -1,4 +1,6 @@
-namespace OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Attachments;
+
+namespace OvirtSpm.Guests.Upgrades;
 
 /// <summary>Version 1.1.0 attached a disk that shares its image under the UUID of its top volume, which a snapshot makes invalid.</summary>
 static class FormerDiskIds

@@ -1,0 +1,121 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
+
+namespace OvirtSpm.Guests.Upgrades;
+
+/// <summary>Corrects the disk sources that version 1.1.0 wrote into libvirt's definitions.</summary>
+/// <remarks>
+/// That version named a disk that had a branch by its top volume, which the next revert or merge deletes, and wrote no
+/// <see cref="SourceLabel"/>. A migration can bring such a definition at any time.
+/// </remarks>
+sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements elements, GuestDefinitions registered)
+{
+    DateTime examined;
+
+    /// <summary>Does nothing unless a definition has changed since the last call that succeeded.</summary>
+    public async Task ReplaceAsync(DomainScan definitions)
+    {
+        var modified = definitions.Modified;
+        if (modified == examined || definitions.Read() is not [_, ..] domains)
+        {
+            return;
+        }
+        var map = DiskMap.Of(await host.Volumes.ReadAsync());
+        Refusal? failure = null;
+        foreach (var domain in domains)
+        {
+            try
+            {
+                await CorrectAsync(domain, map);
+            }
+            catch (Refusal refused)
+            {
+                // One guest must not keep the others from being corrected.
+                failure = refused;
+            }
+        }
+        host.Upgrades.Report(Upgrade.Sources, isPending: failure is not null);
+        if (failure is not null)
+        {
+            throw failure;
+        }
+        examined = modified;
+    }
+
+    async Task CorrectAsync(DomainXml domain, DiskMap map)
+    {
+        var needsRecord = PortableXml.RevisionOf(domain) is not null && domain.Disks.Any(SourceLabel.IsMissing);
+        var record = needsRecord ? await registered.FindRecordAsync(domain.Uuid, map.Volumes) : null;
+        if (!CorrectionsOf(domain, record, map).Any())
+        {
+            return;
+        }
+        var stored = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
+        foreach (var element in CorrectionsOf(stored, record, map))
+        {
+            await host.Libvirt.UpdateAsync(stored.Uuid, DomainPart.Stored, element);
+        }
+    }
+
+    IEnumerable<XElement> CorrectionsOf(DomainXml domain, DomainXml? record, DiskMap map) =>
+        poolDisks.Of(domain).Where(disk => disk.Above == 0).Select(disk => CorrectionOf(domain, disk, record, map)).OfType<XElement>();
+
+    /// <returns>Null if the element needs no correction, or if nothing shows what it stands for.</returns>
+    XElement? CorrectionOf(DomainXml domain, PoolDisk disk, DomainXml? record, DiskMap map)
+    {
+        // If the source is gone, a backing volume must not take its place.
+        if (DiskResolver.Resolve(disk.Reference.WithoutBacking(), map).Volume is not { } volume)
+        {
+            return null;
+        }
+        if (disk.Reference.Layers[0].IsDisk)
+        {
+            return HasFormerPath(disk.Reference, volume, map) ? elements.Relinked(disk.Xml, volume, map.Volumes) : null;
+        }
+        if (!SourceLabel.IsMissing(disk.Xml) || domain.HasOwnMonitor)
+        {
+            return null;
+        }
+        return LabeledExport(domain, disk.Xml, record, volume, map);
+    }
+
+    static bool HasFormerPath(PathReference reference, VolumeInfo volume, DiskMap map)
+    {
+        var isTop = map.PartOf(volume) == DiskPart.Top;
+        var namesVolume = map.AddressOf(volume) != reference.Named && map.FindVolume(reference.Named) is not null;
+        if (isTop && namesVolume)
+        {
+            return true;
+        }
+        var needsLabel = (isTop || reference.ReadOnly) && SourceLabel.SuffixOf(map.AddressOf(volume), volume).Length > 0;
+        return needsLabel && !reference.HasLabel;
+    }
+
+    /// <summary>Only a registered guest's record shows whether a snapshot was still the disk when it was attached.</summary>
+    /// <returns>Null if that record is in another domain, or has another disk.</returns>
+    static XElement? LabeledExport(DomainXml domain, DomainDisk disk, DomainXml? record, VolumeInfo volume, DiskMap map)
+    {
+        var isTop = map.PartOf(volume) == DiskPart.Top;
+        if (!isTop && volume.Slot?.TakenAt() is null)
+        {
+            return null;
+        }
+        var recorded = record?.Disks.FirstOrDefault(one => one.Target == disk.Target);
+        var id = recorded is null ? null : ImageReference.Of(recorded)?.Id;
+        var element = new XElement(disk.Element);
+        if (isTop || PortableXml.RevisionOf(domain) is null || id == map.AddressOf(volume))
+        {
+            SourceLabel.SetExportName(element, volume, map);
+            return element;
+        }
+        if (id is not null && id == map.IdOf(volume))
+        {
+            SourceLabel.SetFollowsDisk(element, volume);
+            return element;
+        }
+        return null;
+    }
+}
