@@ -96,7 +96,8 @@ public sealed class DeletedBranchTests
         var (parent, overlay) = (Volume(3, 0, "db"), Volume(2, 0, "today", 9));
         VolumeInfo Separated(VolumeInfo top) => top with { Slot = top.Slot!.WithDiskId(SeparatedId.For(parent, Guid.Empty)) };
         var reader = Parse($"""
-            <disk type='network'><source name='{ExportNameOf(parent, DiskMap.Of([parent]))}'><host socket='/absent/{Uuid(3)}.sock'/></source>
+            <disk type='network'><source name='{ExportNameOf(parent, DiskMap.Of([parent]))}'>
+            <host socket='/absent/{Uuid(3)}.sock'/></source>
             <readonly/><target dev='vda'/></disk>
             """, Entry(Image) + mark);
         VolumeInfo[] pulled = [Separated(parent), overlay], later = [Separated(Volume(4, 3, "db")), Volume(3, 0, "db@later"), overlay];

@@ -56,5 +56,6 @@ public sealed class GuestDoublesTests : IDisposable
         Assert.Contains("lists a disk twice", Assert.Throws<Refusal>(() => GuestArchive.Read(data)).Message);
     }
 
-    static DiskSourceReply Found(string target, string alias = "data") => new(target, $"<disk><source alias='{alias}'/></disk>", "", null);
+    static DiskSourceReply Found(string target, string alias = "data") =>
+        new(target, $"<disk><source image='{GuestWorld.Disk}' alias='{alias}'/></disk>", "", null);
 }

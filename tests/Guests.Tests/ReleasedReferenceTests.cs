@@ -9,13 +9,15 @@ public sealed class ReleasedReferenceTests
     const string Recording = "tests/Shared/Fixtures/released/references.1.2.0.tsv";
 
     /// <summary>The disk 'db' with two snapshots, and the branch 'trial' on the first of them.</summary>
-    static readonly VolumeInfo[] Written = [Volume(1, 0, "db@monday"), Volume(2, 1, "db@tuesday"), Volume(3, 2, "db"), Volume(4, 1, "trial", 4)];
+    static readonly VolumeInfo[] Written =
+        [Volume(1, 0, "db@monday"), Volume(2, 1, "db@tuesday"), Volume(3, 2, "db"), Volume(4, 1, "trial", 4)];
 
     static readonly (string Name, VolumeInfo[] Volumes)[] LaterStates =
     [
         ("unchanged", Written),
         ("renamed", [Volume(1, 0, "a@old"), Volume(2, 1, "a@new"), Volume(3, 2, "a"), Volume(4, 1, "b", 4)]),
-        ("snapshotted", [.. Written[..2], Volume(3, 2, "db@later"), Volume(5, 3, "db"), Volume(4, 1, "trial@later"), Volume(6, 4, "trial", 4)]),
+        ("snapshotted", [.. Written[..2], Volume(3, 2, "db@later"), Volume(5, 3, "db"),
+            Volume(4, 1, "trial@later"), Volume(6, 4, "trial", 4)]),
         ("merged", [Written[0], Volume(2, 1, "db"), Written[3]]),
         ("reverted", [.. Written[..2], Volume(5, 2, "db"), Volume(6, 1, "trial", 4)]),
         ("branch deleted", [.. Written[..2], Volume(5, 2, "db")]),
@@ -33,7 +35,8 @@ public sealed class ReleasedReferenceTests
             foreach (var (form, domain) in ReferenceForms.Of(volume, then))
             {
                 var disk = then.IdOf(volume)!.Value;
-                var answers = LaterStates.Select(state => ReferenceAnswers.Of(domain, disk, savedAt: 50, DiskMap.Of(state.Volumes), NumberOf));
+                var answers = LaterStates.Select(state =>
+                    ReferenceAnswers.Of(domain, disk, savedAt: 50, DiskMap.Of(state.Volumes), NumberOf));
                 lines.Add(string.Join('\t', [volume.Alias, form, .. answers]));
             }
         }

@@ -59,7 +59,7 @@ public sealed class ReturnedDomainTests : IDisposable
         DefinitionStep? query = null;
         new Definitions.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
 
-        var twin = new DiskSourceReply("vda", "<disk><source alias='db'/></disk>", "");
+        var twin = new DiskSourceReply("vda", $"<disk><source image='{GuestWorld.Disk}' alias='db'/></disk>", "");
         A.OtherDomain = step => new(Disks: (query = step).Action == DefinitionAction.Sources ? [twin] : null);
         Assert.Contains("is in several domains", Assert.Throws<Refusal>(() => site.Hook(A, "prepare", xml)).Message);
         Assert.Single(site.Step(B, query!).Disks!);

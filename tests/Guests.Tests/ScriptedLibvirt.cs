@@ -128,9 +128,9 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public void Run(DomainXml domain)
     {
-        Running = domain;
+        Running = PortableXml.Edit(domain, copy => copy.Root.SetAttributeValue("id", RunningId));
         Write($"{root}/run/libvirt/qemu/{domain.Name}.pid", "1");
-        Write($"{root}/run/libvirt/qemu/{domain.Name}.xml", $"<domstatus>{domain.Root}</domstatus>");
+        Write($"{root}/run/libvirt/qemu/{domain.Name}.xml", $"<domstatus>{Running.Root}</domstatus>");
     }
 
     public void Exit()

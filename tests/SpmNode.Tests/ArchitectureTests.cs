@@ -114,6 +114,18 @@ public partial class ArchitectureTests
         "Use WorkflowContext.");
 
     [Fact]
+    public void Only_the_references_of_guests_spell_their_labels() => AssertNone(
+        Except(SourceFiles("src"), ["src/Guests/References/"])
+            .SelectMany(file => file.Lines.Where(line => SpellsLabel().IsMatch(line.Text)).Select(line => $"{file.Path}:{line.Number}")),
+        "Ask DiskReference, or let a class beside it write the label.");
+
+    [Fact]
+    public void Only_the_adapters_of_a_node_run_virsh() => AssertNone(
+        Except(SourceFiles("src/Guests"), ["src/Guests/Libvirt/Virsh", "src/Guests/Live/VirshControl.cs"])
+            .Where(file => file.Lines.Any(line => line.Text.Contains("Virsh.", StringComparison.Ordinal))).Select(file => file.Path),
+        "Use ILibvirtDomains, so that the default tier can test it.");
+
+    [Fact]
     public void Namespaces_follow_the_folders() =>
         AssertNone(SourceFiles("src").Where(file => file.Path != "src/SpmNode/Program.cs")
             .Where(file => file.Lines.All(line => line.Text != $"namespace OvirtSpm.{Path.GetDirectoryName(file.Path)![4..].Replace('/', '.')};")).Select(file => file.Path),
@@ -222,6 +234,9 @@ public partial class ArchitectureTests
 
     [GeneratedRegex(@"<ProjectReference Include=""[\w./]+/([\w.]+)\.csproj""")]
     private static partial Regex ProjectReference();
+
+    [GeneratedRegex(@"@@|urn:ovirt-spm:(run|guest)|(Attribute\w*|With)\(""(image|branch|disk|alias)""|^[^/]*<source image=")]
+    private static partial Regex SpellsLabel();
 
     [GeneratedRegex(@"OvirtSpm\.Storage\b")]
     private static partial Regex NamesKind();

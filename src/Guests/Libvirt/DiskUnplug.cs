@@ -4,7 +4,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Libvirt;
 
-/// <summary><c>spm guest detach</c>: removes a disk from a guest. <see cref="GuestFollower"/> detaches it once QEMU has closed it.</summary>
+/// <summary><c>spm guest detach</c>: removes a disk from a guest. <see cref="GuestFollower"/> detaches it when QEMU closes it.</summary>
 sealed class DiskUnplug(
     AttachmentService disks, DomainDisks poolDisks, DiskMetadata metadata, PlugLock plugging, GuestDefinitions definitions)
 {

@@ -24,7 +24,8 @@ sealed class LibvirtGuests : ILibvirtGuests
     readonly PathUpkeep paths;
     readonly PlugLock plugging = new();
 
-    public LibvirtGuests(AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved, GuestDefinitions definitions)
+    public LibvirtGuests(
+        AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, SavedGuests saved, GuestDefinitions definitions)
     {
         this.disks = disks;
         this.poolDisks = poolDisks;

@@ -39,7 +39,7 @@ sealed class Relinking(
         }
     }
 
-    /// <summary>Restores the permanent paths in a guest's definition, where libvirt writes volume paths after a snapshot or commit.</summary>
+    /// <summary>Restores a definition's permanent paths, where libvirt writes volume paths after a snapshot or commit.</summary>
     public async Task FollowTaskAsync(string guest)
     {
         try

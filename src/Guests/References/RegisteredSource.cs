@@ -55,10 +55,10 @@ static class RegisteredSource
     public static XElement Of(Guid image) => new("source", new XAttribute("image", image));
 
     /// <summary>Makes a source name a disk that has an image of its own. Its children stay.</summary>
-    public static void Redirect(XElement source, VolumeReply disk)
+    public static void Redirect(XElement source, string image, string? alias)
     {
-        source.ReplaceAttributes(new XAttribute("image", disk.Image));
-        source.SetAttributeValue("alias", AliasInXml(disk.Alias));
+        source.ReplaceAttributes(new XAttribute("image", image));
+        source.SetAttributeValue("alias", AliasInXml(alias));
     }
 
     /// <summary>Marks a disk that only its alias identifies, as 1.1.0 does, so that it is found once it has a label.</summary>

@@ -6,7 +6,7 @@ using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Upgrades;
 
-/// <summary>Adds what a guest's record of 1.1.0 lacks: the id of a disk that it names by alias or top volume, and a snapshot's time.</summary>
+/// <summary>Adds what a record of 1.1.0 lacks: the id of a disk that it names by alias or top volume, and a snapshot's time.</summary>
 sealed class FormerRecords(LiveHost host, DefinitionStore store, DiskSources sources)
 {
     /// <summary>The guest is the same afterwards, so its revision stays.</summary>

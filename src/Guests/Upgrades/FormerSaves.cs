@@ -24,7 +24,8 @@ sealed class FormerSaves(LiveHost host, DomainDisks poolDisks, SavedGuests saved
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
             {
                 host.Upgrades.Report(Upgrade.Saves, isPending: true);
-                host.Log.Warn($"{saved.Runs.PathOf(domain)} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
+                var file = saved.Runs.PathOf(domain);
+                host.Log.Warn($"{file} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
             }
         }
     }

@@ -81,10 +81,10 @@ static class VolumeCreateVerb
                     : "--count creates several volumes: omit --uuid and --adopt.");
             }
             return Numbered(new CreateVolumeRequest(
-                parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } bytes ? Sizes.Parse(bytes) : 0, shape,
-                parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(noZero), Request(parsed), Parent: below, Source: source,
-                Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now), Unique: parsed.GetValue(unique),
-                Flat: parsed.GetValue(flat)),
+                parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } bytes ? Sizes.Parse(bytes) : 0,
+                shape, parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(noZero), Request(parsed), Parent: below,
+                Source: source, Preallocate: parsed.GetValue(whole), Adopt: file, Now: parsed.GetValue(now),
+                Unique: parsed.GetValue(unique), Flat: parsed.GetValue(flat)),
                 parsed.GetValue(alias) ?? parsed.GetValue(name), parsed.GetValue(count) is null ? null : 1);
         }, async (pool, parsed, asked, stop) =>
         {

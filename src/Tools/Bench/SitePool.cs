@@ -1,7 +1,9 @@
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.Storage.Block.Domain;
@@ -84,12 +86,14 @@ sealed record SitePool(string Lun, string Group, IReadOnlyList<string> Disks, do
               <address type='pci' domain='0x0000' bus='0x00' slot='{index}' function='0x0'/>
             </controller>
             """);
+        var source = new XElement("source");
+        RegisteredSource.Redirect(source, $"{disk.Image}", disk.Alias);
         return DomainXml.Parse($"""
             <domain type='kvm'>
               <name>{guest.Alias![..^GuestLabel.Suffix.Length]}</name><uuid>{guest.Guest}</uuid>
               <memory unit='GiB'>2</memory><os><type machine='q35'>hvm</type></os>
               <devices>
-                <disk device='disk'><source image='{disk.Image}' alias='{disk.Alias}'/><target dev='vda' bus='virtio'/></disk>
+                <disk device='disk'>{source}<target dev='vda' bus='virtio'/></disk>
                 {string.Concat(controllers)}
               </devices>
             </domain>

@@ -128,7 +128,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             if (restored.TryGetValue(disk.Target, out var volume))
             {
                 WarnOfAge(disk);
-                RegisteredSource.Redirect(source, volume);
+                RegisteredSource.Redirect(source, volume.Image, volume.Alias);
             }
             else if (!await unsaved.KeepAsync(disk, isSaved: archive.Disks.Any(one => one.Target == disk.Target)))
             {

@@ -47,6 +47,19 @@ public sealed class CliDirectoryTests : IDisposable
     }
 
     [Fact]
+    public async Task Only_an_overlay_on_a_disk_gets_a_note_and_a_template_advises_a_command_that_works()
+    {
+        await SpmAsync("disk", "create", "db", "8M");
+        await SpmAsync("disk", "create", "golden", "8M");
+        await SpmAsync("volume", "template", "golden");
+
+        Assert.Contains("'spm disk snapshot'", (await RunAsync("volume", "create", "today", "--parent", "db")).Error);
+        Assert.Empty((await RunAsync("volume", "create", "web1", "--parent", "golden")).Error);
+        (await RunAsync("disk", "snapshot", "golden", "first")).Refused("'spm disk create NAME --template ");
+        await SpmAsync("disk", "create", "web2", "--template", "golden");
+    }
+
+    [Fact]
     public async Task A_resize_of_an_old_image_with_internal_snapshots_advises_a_copy_that_works()
     {
         var file = await CreateAsync();

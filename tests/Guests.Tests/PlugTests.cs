@@ -1,0 +1,115 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.References;
+using static OvirtSpm.Guests.Tests.LibvirtSite;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary><c>spm guest attach</c> and <c>spm guest detach</c> with a scripted libvirt.</summary>
+public sealed class PlugTests : IDisposable
+{
+    readonly LibvirtSite site = new();
+
+    public void Dispose() => site.Dispose();
+
+    [Fact]
+    public void A_stopped_guest_gets_the_disk_in_its_definition_and_nothing_is_attached()
+    {
+        var logs = site.CreateDisk("logs");
+
+        var reply = site.Attach("logs");
+
+        Assert.Equal(("vdb", false), (reply.Target, reply.Live));
+        Assert.Equal(site.Host.SocketOf(logs), Drive(site.Defined, "vdb").Layers[0].Path);
+        Assert.Empty(site.Attachments);
+    }
+
+    [Fact]
+    public void A_running_guest_gets_the_disk_now_and_for_its_next_start_with_the_id_of_the_disk()
+    {
+        var logs = site.CreateDisk("logs");
+        var id = Guid.Parse(site.Ask(new GetVolumeRequest(logs)).DiskId);
+        site.Start();
+
+        Assert.True(site.Attach("logs").Live);
+
+        Assert.Contains(site.Attachments, one => one.Disk == id && one.State == AttachmentState.Writer);
+        Assert.Contains(logs, site.Host.Written);
+        Assert.All([site.Libvirt.Running!, site.Defined], domain => Assert.Equal(id, DriveEntry.DiskOf(Drive(domain, "vdb"))));
+    }
+
+    [Fact]
+    public void A_repeated_attachment_adds_no_drive()
+    {
+        site.Start();
+
+        Assert.Equal("vda", site.Attach("db").Target);
+
+        Assert.All([site.Libvirt.Running!, site.Defined], domain => Assert.Equal(["sda", "vda"], domain.Disks.Select(disk => disk.Target)));
+        Assert.Single(site.Attachments);
+    }
+
+    [Fact]
+    public void A_failed_hot_plug_releases_the_disk_and_leaves_the_definition()
+    {
+        var logs = site.CreateDisk("logs");
+        site.Start();
+        var before = $"{site.Defined.Root}";
+        site.Libvirt.PlugError = "unable to execute QEMU command 'blockdev-add'";
+
+        var refusal = Assert.Throws<Refusal>(() => site.Attach("logs"));
+
+        Assert.Contains("blockdev-add", refusal.Message);
+        Assert.Equal(before, $"{site.Defined.Root}");
+        Assert.DoesNotContain(logs, site.Host.Written);
+        Assert.Equal(GuestWorld.Disk, $"{Assert.Single(site.Attachments).Disk}");
+    }
+
+    [Fact]
+    public void A_disk_that_another_host_writes_to_is_not_plugged_in()
+    {
+        var logs = site.CreateDisk("logs");
+        site.Site.World.Await(site.Site.World.Spm.CallAsync(node => node.ActivateAsync(logs, readOnly: false)));
+        site.Start();
+
+        Assert.Throws<Refusal>(() => site.Attach("logs"));
+
+        Assert.All([site.Libvirt.Running!, site.Defined], domain => Assert.Equal(2, domain.Disks.Count));
+    }
+
+    [Fact]
+    public void A_medium_goes_into_the_drive_of_a_running_guest_and_is_ejected_from_it()
+    {
+        var iso = site.CreateDisk("iso");
+        site.Start();
+
+        Assert.Equal("sda", site.Attach("iso", cdrom: true).Target);
+        Assert.Equal(site.Host.SocketOf(iso), Drive(site.Libvirt.Running!, "sda").Layers[0].Path);
+        Assert.Contains(site.Attachments, one => one.State == AttachmentState.Reader);
+
+        site.Detach("iso");
+        Assert.All([site.Libvirt.Running!, site.Defined], domain => Assert.Empty(Drive(domain, "sda").Layers));
+    }
+
+    [Fact]
+    public void A_disk_that_the_guest_does_not_release_leaves_only_the_definition()
+    {
+        site.Start();
+        site.Libvirt.KeepsDisks = true;
+
+        Assert.Contains("has not released vda", Assert.Throws<Refusal>(() => site.Detach("db")).Message);
+
+        Assert.DoesNotContain(site.Defined.Disks, disk => disk.Target == "vda");
+        Assert.Contains(GuestWorld.Disk, site.Host.Written);
+    }
+
+    [Fact]
+    public void A_registered_guest_saves_a_new_disk_in_its_record()
+    {
+        var id = site.Ask(new GetVolumeRequest(site.CreateDisk("logs"))).DiskId;
+        site.Site.Step(site.Host, DefinitionAction.Register);
+
+        site.Attach("logs");
+
+        Assert.Equal([GuestWorld.Disk, id], site.Site.Step(site.Host, DefinitionAction.Find).Guest!.Disks);
+    }
+}
