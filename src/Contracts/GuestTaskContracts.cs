@@ -71,7 +71,15 @@ public abstract record GuestWork
 /// <param name="Frozen">The guest's file systems were frozen when the snapshot or backup was taken.</param>
 /// <param name="Remark">A note for the user about the result.</param>
 public sealed record GuestProgress(
-    string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null, IReadOnlyList<BackupExport>? Exports = null, string? Remark = null);
+    string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null, IReadOnlyList<BackupExport>? Exports = null, string? Remark = null)
+{
+    /// <summary>Why the guest's file systems were not frozen. Null from nodes before version 1.3.0.</summary>
+    public string? WhyNotFrozen { get; init; }
+
+    /// <summary>The guest has an agent, which has failed to freeze its file systems.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AgentFailed { get; init; }
+}
 
 /// <summary>One disk of a backup. The export's name is the volume's uuid.</summary>
 /// <param name="Context">The NBD metadata context that reports the changed ranges; null for a full backup.</param>

@@ -29,7 +29,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     /// <summary>The running guest ignores requests to release a disk.</summary>
     public bool KeepsDisks { get; set; }
 
-    public bool IsFrozen { get; private set; }
+    public ScriptedAgent Agent { get; } = new();
 
     public DomainXml? Running { get; private set; }
 
@@ -92,17 +92,9 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task PivotAsync(Guid guest, string target) => throw new NotSupportedException("Block jobs need QEMU.");
 
-    public Task FreezeAsync(Guid guest)
-    {
-        IsFrozen = true;
-        return Task.CompletedTask;
-    }
+    public Task FreezeAsync(Guid guest) => Agent.FreezeAsync();
 
-    public Task ThawAsync(Guid guest)
-    {
-        IsFrozen = false;
-        return Task.CompletedTask;
-    }
+    public Task ThawAsync(Guid guest) => Agent.ThawAsync();
 
     public void Define(DomainXml domain)
     {

@@ -29,6 +29,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
                 + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'")),
         .. host.Links.Warnings,
+        .. host.Thaws.Warnings,
         .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),
     ];
 

@@ -8,8 +8,25 @@ namespace OvirtSpm.Guests.Libvirt;
 /// </summary>
 static class Virsh
 {
-    public static Task<string> CallAsync(params string[] words) =>
-        HostTool.RunAsync("libvirt-clients", "virsh", ["--connect=qemu:///system", .. words]);
+    /// <summary>Twice the time for which libvirt itself waits for a domain that is busy.</summary>
+    static readonly TimeSpan QueryLimit = TimeSpan.FromSeconds(60);
+
+    /// <summary>A query has a time limit. A change has none, because libvirt would carry it out even without its client.</summary>
+    public static async Task<string> CallAsync(params string[] words)
+    {
+        using var limit = new CancellationTokenSource(words[0] is "dumpxml" or "list" ? QueryLimit : Timeout.InfiniteTimeSpan);
+        try
+        {
+            return await HostTool.RunAsync("libvirt-clients", "virsh", ["--connect=qemu:///system", .. words], limit.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            throw Refusal.Unavailable($"libvirt did not answer 'virsh {words[0]}' within {QueryLimit.TotalSeconds:0} s.");
+        }
+    }
+
+    /// <summary>The last of virsh's messages. Those before it name the command, and perhaps a temporary file.</summary>
+    public static string CauseOf(Refusal failed) => failed.Message.Split("error: ")[^1].Trim();
 
     public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
         CallAsync([verb, "--domain", domain, .. arguments]);

@@ -57,6 +57,22 @@ sealed class GuestSearch(LiveHost host)
         return await ReachAsync(asked, watch) is { } guest && (await guest.HasBegunAsync(task) || await HasAsync(guest, involved)) ? guest : null;
     }
 
+    /// <returns>Null if the guest at that address has stopped.</returns>
+    /// <exception cref="Refusal">The guest does not respond, or is paused, so its agent cannot answer.</exception>
+    public async Task<IGuestAgent?> AgentAtAsync(string qmp)
+    {
+        var (asked, watch) = host.Guests.Watches().FirstOrDefault(one => one.Asked.Qmp == qmp);
+        if (asked is null || await ReachAsync(asked, watch) is not { } guest)
+        {
+            return null;
+        }
+        if (await guest.Orders.RunStatusAsync() != "running")
+        {
+            throw Refusal.Unavailable($"guest '{guest.Name}' is paused.");
+        }
+        return (await guest.ControlAsync()).Agent;
+    }
+
     async Task<bool> HasOpenAsync(GuestWatch watch, IReadOnlyList<Guid> volumes)
     {
         // A guest that has just started may not be connected yet.

@@ -8,9 +8,7 @@ interface IGuestControl
     /// </summary>
     bool WaitsForDecision { get; }
 
-    /// <exception cref="Refusal">The guest has no agent, or the agent refused.</exception>
-    /// <exception cref="IOException">The agent failed; the guest may be frozen nevertheless.</exception>
-    Task FreezeAsync(bool frozen);
+    IGuestAgent Agent { get; }
 
     Task SetRunningAsync(bool runs);
 

@@ -37,8 +37,9 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
     /// <summary>
     /// Uses virsh if libvirt created QEMU's block nodes, because libvirt loses track of a chain that is changed behind its back.
     /// </summary>
-    public async Task<IGuestControl> ControlAsync() => await OwnerOfNodesAsync() is { } domain
-        ? new VirshControl(domain, host.Links, host.Libvirt)
+    /// <param name="task">The task that shows a slow call as its wait.</param>
+    public async Task<IGuestControl> ControlAsync(GuestTask? task = null) => await OwnerOfNodesAsync() is { } domain
+        ? new VirshControl(domain, host, task)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
     public async Task<bool> HasBegunAsync(GuestTask task) => (await orders.NodeNamesAsync()).Contains(task.Name);

@@ -27,6 +27,12 @@ sealed record LiveHost(
 
     public required ILibvirtDomains Libvirt { get; init; }
 
+    public OwedThaws Thaws
+    {
+        get => LazyInitializer.EnsureInitialized(ref field, () => new OwedThaws(this, new GuestSearch(this).AgentAtAsync));
+        set;
+    }
+
     public PendingUpgrades Upgrades { get; } = new();
 
     public required PoolHooks Hooks { get; init; }

@@ -5,28 +5,7 @@ sealed class QmpControl(GuestOrders orders, GuestAgent? agent) : IGuestControl
 {
     public bool WaitsForDecision => true;
 
-    public async Task FreezeAsync(bool frozen)
-    {
-        if (agent is null)
-        {
-            throw Refusal.Conflict("no guest agent is configured; specify its socket with 'spm guest watch --agent'");
-        }
-        var isSent = false;
-        try
-        {
-            // Ping first: an agent that starts later would find the freeze command queued in its channel.
-            if (frozen)
-            {
-                await agent.RunAsync("guest-ping");
-            }
-            isSent = true;
-            await agent.RunAsync(frozen ? "guest-fsfreeze-freeze" : "guest-fsfreeze-thaw");
-        }
-        catch (Exception failed) when (failed is QmpCommandException || failed is IOException && !isSent)
-        {
-            throw Refusal.Conflict(failed is QmpCommandException refused ? $"the guest agent refused: {refused.Description}" : failed.Message);
-        }
-    }
+    public IGuestAgent Agent { get; } = new SocketAgent(agent);
 
     public Task SetRunningAsync(bool runs) => orders.RunAsync(runs ? "cont" : "stop");
 

@@ -1,86 +1,150 @@
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Freezes a guest's file systems around a point-in-time operation, and thaws them even if it fails.</summary>
-static class Quiescence
+/// <remarks>Software inside the guest must not hold up a task, so each wait has a limit. <see cref="OwedThaws"/> does what is left.</remarks>
+sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
 {
-    const int MaxThawAttempts = 30;
+    /// <summary>Windows can need tens of seconds to quiesce its applications.</summary>
+    public static readonly TimeSpan FreezeLimit = TimeSpan.FromSeconds(60);
+
+    static readonly TimeSpan ThawLimit = TimeSpan.FromSeconds(10), Poll = TimeSpan.FromMilliseconds(100), Slow = TimeSpan.FromSeconds(2);
+
+    string Guest => task.Note.Guest;
 
     public static string Checked(string? mode) =>
         (mode ?? "try").Trim().ToLowerInvariant() is ("off" or "try" or "must") and var known ? known
         : throw Refusal.Invalid("quiesce must be 'off', 'try' or 'must'.");
 
+    /// <summary>Skips the operation if the task is cancelled before it.</summary>
+    /// <param name="runStatus">Queries QEMU's run state.</param>
     /// <param name="last">Runs after the freeze, immediately before <paramref name="moment"/>.</param>
-    public static async Task RunAsync(
-        LiveHost host, GuestTask task, IGuestControl control, string mode, Func<Task> moment, Func<Task>? last = null)
+    public async Task RunAsync(string mode, Func<Task<string>> runStatus, Func<Task> moment, Func<Task>? last = null)
     {
+        Lapse? lapse;
+        Refusal? thawError;
         try
         {
             await host.AwaitSpmAsync();
-            var isFrozen = mode != "off" && await FreezeAsync(task, control, mode);
-            await host.AwaitSwitchableAsync(task.Note.Disks, isFrozen);
+            lapse = mode == "off" ? new Lapse("quiescing was turned off", IsFailure: false) : await FreezeAsync(await runStatus());
+            if (task.IsCancelled)
+            {
+                return;
+            }
+            if (lapse is not null && mode == "must")
+            {
+                throw Refusal.Conflict($"guest '{Guest}' cannot be frozen: {lapse.Why}. Nothing was changed.");
+            }
+            await host.AwaitSwitchableAsync(task.Note.Disks, isFrozen: lapse is null);
             await (last?.Invoke() ?? Task.CompletedTask);
             var began = host.Clock.GetTimestamp();
             await moment();
-            task.Status = task.Status with
-            {
-                Frozen = isFrozen, PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1),
-            };
+            task.Status = task.Status with { PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
+            Report(lapse);
         }
         finally
         {
-            await TryThawAsync(task, control);
+            thawError = await ThawAsync();
         }
-    }
-
-    /// <summary>
-    /// Retries the thaw every second: indefinitely while the guest is paused, and <see cref="MaxThawAttempts"/> times while it runs.
-    /// </summary>
-    public static async Task ThawAsync(LiveHost host, GuestTask task, LiveGuest guest)
-    {
-        for (var attempts = 0; task.Note.MustThaw && await TryThawAsync(task, await guest.ControlAsync()) is { } why; await host.PauseAsync(TimeSpan.FromSeconds(1)))
+        if (thawError is null)
         {
-            task.Waits($"guest '{guest.Name}' may still be frozen: {why}.");
-            attempts += await guest.Orders.RunStatusAsync() == "running" ? 1 : 0;
-            if (attempts == MaxThawAttempts || task.IsCancelled)
-            {
-                task.Status = task.Status with { Remark = $"{task.Status.Waits} Send guest-fsfreeze-thaw to its agent." };
-                host.Log.Warn(task.Status.Remark);
-                return;
-            }
+            return;
+        }
+        // Windows thaws itself after 10 s, and reports that as an error of the thaw.
+        var doubt = $"the freeze may have ended early, because {thawError.Message}";
+        Report(new Lapse(doubt, IsFailure: true));
+        if (mode == "must")
+        {
+            throw Refusal.Conflict($"guest '{Guest}' was not quiesced: {doubt}.");
         }
     }
 
-    /// <returns>Why the guest may still be frozen; null if it is thawed.</returns>
-    public static async Task<string?> TryThawAsync(GuestTask task, IGuestControl control)
+    /// <summary>Thaws the guest if the task may have frozen it. Afterwards the task owes no thaw, whatever the agent does.</summary>
+    /// <returns>The error that the agent has reported, if any.</returns>
+    public async Task<Refusal?> ThawAsync()
     {
+        if (!task.Note.MustThaw)
+        {
+            return null;
+        }
+        var thaw = agent.ThawAsync();
+        var failure = await AwaitAgentAsync(thaw, "thaw", ThawLimit);
+        if (failure is not null)
+        {
+            Postpone(thaw);
+        }
+        task.SaveBestEffort(task.Note with { MustThaw = false });
+        return failure as Refusal;
+    }
+
+    /// <returns>Null if the guest is frozen.</returns>
+    async Task<Lapse?> FreezeAsync(string runStatus)
+    {
+        if (runStatus != "running")
+        {
+            return new Lapse("the guest was not running", IsFailure: false);
+        }
+        if (host.Thaws.IsOwed(task.Note.Qmp))
+        {
+            return new Lapse("the guest agent has not completed an earlier freeze or thaw", IsFailure: true);
+        }
+        task.Save(task.Note with { MustThaw = true });
+        var freeze = agent.FreezeAsync();
+        var failure = await AwaitAgentAsync(freeze, "freeze", FreezeLimit);
+        if (failure is null)
+        {
+            return null;
+        }
+        if (failure is not Refusal)
+        {
+            Postpone(freeze);
+        }
+        task.SaveBestEffort(task.Note with { MustThaw = false });
+        return new Lapse(failure.Message.TrimEnd('.'), IsFailure: failure is not Refusal { Reason: IGuestAgent.Absent });
+    }
+
+    /// <returns>Null after a success, a <see cref="Refusal"/> after a definite failure, and otherwise why the outcome is unknown.</returns>
+    async Task<Exception?> AwaitAgentAsync(Task call, string what, TimeSpan limit)
+    {
+        var began = host.Clock.GetTimestamp();
         try
         {
-            if (task.Note.MustThaw)
+            while (!await call.EndsWithinAsync(Poll, host.Clock))
             {
-                await control.FreezeAsync(false);
-                task.SaveBestEffort(task.Note with { MustThaw = false });
+                var waited = host.Clock.GetElapsedTime(began);
+                if (waited >= limit || task.IsCancelled && waited >= Slow)
+                {
+                    return new IOException($"the guest agent did not complete the {what} within {waited.TotalSeconds:0} s");
+                }
+                if (waited >= Slow)
+                {
+                    task.Waits($"the agent of guest '{Guest}' has not completed the {what}. It has up to {limit.TotalSeconds:0} s.");
+                }
             }
+            await call;
             return null;
         }
         catch (Exception failed) when (failed is IOException or Refusal)
         {
-            return failed.Message;
+            return failed;
+        }
+        finally
+        {
+            task.Waits(null);
         }
     }
 
-    static async Task<bool> FreezeAsync(GuestTask task, IGuestControl control, string mode)
+    void Postpone(Task call) => host.Thaws.Owe(new OwedThaw(Guest, task.Note.Qmp), call);
+
+    void Report(Lapse? lapse)
     {
-        task.Save(task.Note with { MustThaw = true });
-        try
+        task.Status = task.Status with { Frozen = lapse is null, WhyNotFrozen = lapse?.Why, AgentFailed = lapse?.IsFailure == true };
+        if (lapse is { IsFailure: true })
         {
-            await control.FreezeAsync(true);
-            return true;
-        }
-        catch (Exception failed) when (failed is IOException or Refusal)
-        {
-            task.SaveBestEffort(task.Note with { MustThaw = failed is IOException });
-            return mode == "must"
-                ? throw Refusal.Conflict($"guest '{task.Note.Guest}' cannot be frozen: {failed.Message}. Nothing was changed.") : false;
+            host.Log.Warn($"guest '{Guest}' was not quiesced for its {task.Noun}: {lapse.Why}");
         }
     }
+
+    /// <summary>Why a guest was not frozen.</summary>
+    /// <param name="IsFailure">The guest has an agent that should have frozen it.</param>
+    sealed record Lapse(string Why, bool IsFailure);
 }

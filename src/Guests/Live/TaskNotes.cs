@@ -51,6 +51,8 @@ sealed record MovePeer(
 /// </summary>
 sealed class TaskNotes(string directory, ILogger log)
 {
+    public string Folder => directory;
+
     public IReadOnlyList<TaskNote> ReadAll() => [.. Directory.GetFiles(directory, "task-*.json").Select(Read).OfType<TaskNote>()];
 
     public void Write(TaskNote note) => FileReplacement.WriteUnflushed(PathOf(note.Task), JsonSerializer.Serialize(note, WireJson.Options));

@@ -81,6 +81,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     {
         if (!tasks.IsReady)
         {
+            host.Thaws.Resume();
             foreach (var note in host.Notes.ReadAll().Where(note => LiveMark.TryParseTask(note.Task, out var id, out _) && id == host.Id))
             {
                 tasks.Resume(note, endsBefore: -1);

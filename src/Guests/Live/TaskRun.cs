@@ -102,7 +102,10 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         hasLostGuest = guest is null;
         if (guest is not null)
         {
-            await Quiescence.TryThawAsync(task, await guest.ControlAsync());
+            if (task.Note.MustThaw)
+            {
+                await new Quiescence(host, task, (await guest.ControlAsync()).Agent).ThawAsync();
+            }
             await flow.SettleAsync(guest, pool);
             guest.Watch.RefreshDisks();
         }
@@ -127,7 +130,6 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         }
         if (guest is not null)
         {
-            await Quiescence.ThawAsync(host, task, guest);
             await guest.Orders.TryAsync("blockdev-del", new { NodeName = task.Name });
             await flow.AfterConclusionAsync();
         }

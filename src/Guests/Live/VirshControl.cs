@@ -6,25 +6,16 @@ namespace OvirtSpm.Guests.Live;
 
 /// <summary>Changes a guest's backing chains through libvirt, so that the domain's XML stays current.</summary>
 /// <remarks>Source: libvirt 9.0. It calls an image's node <c>libvirt-INDEX-format</c>, and a job <c>KIND-TARGET-NODE</c>.</remarks>
-sealed class VirshControl(Guid domain, DiskLinks links, ILibvirtDomains libvirt) : IGuestControl
+/// <param name="work">The task that names a slow call; null if there is none.</param>
+sealed class VirshControl(Guid domain, LiveHost host, GuestTask? work) : IGuestControl
 {
+    static readonly TimeSpan SlowCall = TimeSpan.FromSeconds(5);
+
+    readonly DiskLinks links = host.Links;
+
     public bool WaitsForDecision => false;
 
-    public async Task FreezeAsync(bool frozen)
-    {
-        if (!(await libvirt.CurrentAsync($"{domain}")).HasConnectedAgent)
-        {
-            throw Refusal.Conflict("libvirt has no guest agent connected");
-        }
-        try
-        {
-            await (frozen ? libvirt.FreezeAsync(domain) : libvirt.ThawAsync(domain));
-        }
-        catch (Refusal failed)
-        {
-            throw new IOException(failed.Message, failed);
-        }
-    }
+    public IGuestAgent Agent { get; } = new LibvirtAgent(domain, host.Libvirt);
 
     public Task SetRunningAsync(bool runs) => RunAsync(runs ? "resume" : "suspend");
 
@@ -128,10 +119,29 @@ sealed class VirshControl(Guid domain, DiskLinks links, ILibvirtDomains libvirt)
         return target;
     }
 
-    async Task<XElement> DevicesAsync() => XElement.Parse(await RunAsync("dumpxml")).Element("devices") ?? new XElement("devices");
+    async Task<XElement> DevicesAsync() =>
+        (await NamedAsync("dumpxml", host.Libvirt.CurrentAsync($"{domain}"))).Root.Element("devices") ?? new XElement("devices");
 
     Task<string> RunAsync(string verb, XElement document, params string[] arguments) =>
-        Virsh.RunAsync(verb, $"{domain}", document, arguments);
+        NamedAsync(verb, Virsh.RunAsync(verb, $"{domain}", document, arguments));
 
-    Task<string> RunAsync(string verb, params string[] arguments) => Virsh.RunAsync(verb, $"{domain}", arguments);
+    Task<string> RunAsync(string verb, params string[] arguments) => NamedAsync(verb, Virsh.RunAsync(verb, $"{domain}", arguments));
+
+    /// <summary>G2: a change of the chain is never abandoned, because libvirt could still carry it out after the rollback.</summary>
+    async Task<T> NamedAsync<T>(string verb, Task<T> call)
+    {
+        if (work is null || await call.EndsWithinAsync(SlowCall, host.Clock))
+        {
+            return await call;
+        }
+        work.Waits($"libvirt has not completed 'virsh {verb}' yet.");
+        try
+        {
+            return await call;
+        }
+        finally
+        {
+            work.Waits(null);
+        }
+    }
 }

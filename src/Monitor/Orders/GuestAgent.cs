@@ -14,9 +14,10 @@ public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
 
     /// <exception cref="IOException">The agent did not reply; it may still execute the command.</exception>
     /// <exception cref="QmpCommandException">The agent rejected the command. A failed freeze leaves nothing frozen.</exception>
-    public async Task RunAsync(string command)
+    public async Task RunAsync(string command, TimeSpan? timeout = null)
     {
-        using var limit = new CancellationTokenSource(ReplyTimeout, clock);
+        timeout ??= ReplyTimeout;
+        using var limit = new CancellationTokenSource(timeout.Value, clock);
         try
         {
             await using var stream = await transport.ConnectAsync(limit.Token);
@@ -38,7 +39,7 @@ public sealed class GuestAgent(IQmpTransport transport, TimeProvider clock)
         }
         catch (OperationCanceledException)
         {
-            throw new IOException($"the guest agent did not respond within {ReplyTimeout.TotalSeconds:0} s");
+            throw new IOException($"the guest agent did not respond within {timeout.Value.TotalSeconds:0} s");
         }
     }
 }

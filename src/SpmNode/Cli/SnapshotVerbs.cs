@@ -64,6 +64,10 @@ static class SnapshotVerbs
             ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] })
             : await CommandContext.RunAsync("snapshot", call.AsJson, call.Stop, context =>
                 RunningGuest.OnGuestAsync(context, call.Target.Url, work, running => running.FollowAsync(), on));
+        if (done.Guest is { AgentFailed: true } failed)
+        {
+            CommandContext.Note($"warning: guest '{failed.Name}' was not quiesced: {failed.WhyNotFrozen}");
+        }
         call.Print(new SnapshotTakenReply(name, done.Result, done.Guest), $"took snapshot '{name}'"
             + (done.Guest is { PauseMilliseconds: { } pause } report
                 ? $"; guest '{report.Name}' waited {pause:0} ms, its file systems were {(report.Frozen == true ? "" : "not ")}frozen"

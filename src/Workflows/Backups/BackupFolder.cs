@@ -7,6 +7,11 @@ sealed record BackupReply(
 {
     /// <summary>Set if the command covers several domains.</summary>
     public string? DomainName { get; init; }
+
+    /// <inheritdoc cref="BackupManifest.Quiesced"/>
+    public bool? Quiesced { get; init; }
+
+    public string? WhyNotQuiesced { get; init; }
 }
 
 sealed record SavedDisk(BackupDisk Disk, BackupManifest Manifest, BackupReply Reply);
@@ -19,6 +24,9 @@ sealed record DiskState(BackupDisk Disk, BackupExport Export, string Id, DateTim
 {
     /// <inheritdoc cref="BackupManifest.ContentVersion"/>
     public string? Version { get; init; }
+
+    /// <summary>Null for a stopped disk.</summary>
+    public GuestProgress? Guest { get; init; }
 }
 
 /// <summary>The folder of one checkpoint. Its files get their final names only once they are known to show one instant.</summary>
@@ -61,7 +69,11 @@ sealed class BackupFolder(WorkflowContext context, BackupRequest request, Backup
             var written = await copy(target.Path);
             var manifest = ManifestOf(state, earlier, written.Sha256) with { FileBytes = new FileInfo(target.Path).Length };
             var reply = new BackupReply(state.Export.Volume, manifest.Alias, work.Checkpoint, manifest.Since, file, manifest.SizeBytes,
-                written.ReadBytes, ReasonOf(state, manifest.Since));
+                written.ReadBytes, ReasonOf(state, manifest.Since))
+            {
+                Quiesced = manifest.Quiesced,
+                WhyNotQuiesced = manifest.WhyNotQuiesced,
+            };
             staged.Add((target, new SavedDisk(state.Disk, manifest, reply)));
             target = null;
         }
@@ -166,6 +178,8 @@ sealed class BackupFolder(WorkflowContext context, BackupRequest request, Backup
             Flat = volume.Flat,
             Domain = status.Domain,
             ContentVersion = state.Version,
+            Quiesced = state.Guest?.Frozen,
+            WhyNotQuiesced = state.Guest?.WhyNotFrozen,
         };
     }
 

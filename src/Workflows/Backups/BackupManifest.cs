@@ -57,6 +57,11 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>The version of a stopped disk's content, as in <see cref="TransferReply.Version"/>.</summary>
     public string? ContentVersion { get; init; }
 
+    /// <summary>Whether the running guest's file systems were frozen; null for a stopped disk, and from earlier releases.</summary>
+    public bool? Quiesced { get; init; }
+
+    public string? WhyNotQuiesced { get; init; }
+
     /// <summary>Whether the volume belongs to the disk that was backed up. Without both ids, the image has to do.</summary>
     public bool IsOf(VolumeReply volume) => Disk is not null && volume.Disk is not null ? volume.Disk == Disk : volume.Image == Image;
 

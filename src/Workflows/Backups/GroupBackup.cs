@@ -131,7 +131,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         {
             foreach (var export in task.Guest!.Exports!)
             {
-                await StageRunningAsync(part[0].Domain, export, task.Task, taken, progress);
+                await StageRunningAsync(part[0].Domain, export, task, taken, progress);
             }
             await running.Node.FinishBackupAsync(task.Task);
         }
@@ -152,15 +152,29 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         }
         await following;
         Saved.AddRange(folder.Publish());
+        ReportQuiescing(task.Guest);
         return true;
     }
 
-    async Task StageRunningAsync(DomainSurvey domain, BackupExport export, string id, DateTimeOffset taken, IProgress<double> progress)
+    void ReportQuiescing(GuestProgress guest)
+    {
+        if (guest.AgentFailed)
+        {
+            context.Warn($"guest '{guest.Name}' was not quiesced, so its backup is only crash-consistent: {guest.WhyNotFrozen}");
+        }
+        else if (guest.Frozen == true)
+        {
+            context.Note($"guest '{guest.Name}' was quiesced for its backup");
+        }
+    }
+
+    async Task StageRunningAsync(
+        DomainSurvey domain, BackupExport export, TaskReply task, DateTimeOffset taken, IProgress<double> progress)
     {
         await using var node = context.Connect(domain.Node.Url);
         var volume = await node.AskAsync(new GetVolumeRequest(export.Volume));
         var plan = request.IsAutomatic ? Plans[export.Volume] : null;
-        var state = new DiskState(domain.Describe(volume), export, id, taken, plan, plan?.Checkpoint);
+        var state = new DiskState(domain.Describe(volume), export, task.Task, taken, plan, plan?.Checkpoint) { Guest = task.Guest };
         if (!File.Exists(export.Socket))
         {
             throw Refusal.Conflict(

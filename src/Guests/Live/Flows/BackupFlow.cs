@@ -43,7 +43,12 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         guest.Watch.PollNow();
         var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number], staged[number]));
-        await Quiescence.RunAsync(Host, Work, await guest.ControlAsync(), quiesce, () => guest.Orders.TransactAsync(actions));
+        var quiescence = new Quiescence(Host, Work, (await guest.ControlAsync()).Agent);
+        await quiescence.RunAsync(quiesce, guest.Orders.RunStatusAsync, () => guest.Orders.TransactAsync(actions));
+        if (Work.IsCancelled)
+        {
+            return;
+        }
         guestRanAt = Work.PolledAt = Host.Clock.GetTimestamp();
         if (isStaged && !await StageAsync(guest, staged, backup.IdleSeconds))
         {

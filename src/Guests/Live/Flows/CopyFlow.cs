@@ -30,7 +30,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <summary>Drives the task's block job until it is gone from QEMU.</summary>
     protected async Task FollowAsync(LiveGuest guest, VolumeInfo marked)
     {
-        var control = await guest.ControlAsync();
+        var control = await guest.ControlAsync(Work);
         reserve ??= WatchReserve(marked);
         while ((await guest.Orders.JobsAsync()).FirstOrDefault(job => job.Id.StartsWith(Work.Note.Job ?? Work.Name, StringComparison.Ordinal)) is { } job)
         {
@@ -68,7 +68,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (Work.Note.MustContinue && await guest.Orders.RunStatusAsync() == "paused")
         {
-            await (await guest.ControlAsync()).SetRunningAsync(true);
+            await (await guest.ControlAsync(Work)).SetRunningAsync(true);
             ReportPause();
         }
         Work.SaveBestEffort(Work.Note with { MustContinue = false });

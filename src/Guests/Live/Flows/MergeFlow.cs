@@ -55,7 +55,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             Host.Volumes.Reserve(written.Uuid, disk.Top.Uuid);
             await Host.Volumes.SetUseAsync(written.Uuid, LayerUse.Target);
         }
-        var control = await guest.ControlAsync();
+        var control = await guest.ControlAsync(Work);
         await Host.AwaitSwitchableAsync([disk.Top.Uuid]);
         Work.Save(Work.Note with { Ending = LiveEnding.Settled });
         try

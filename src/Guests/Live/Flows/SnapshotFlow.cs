@@ -32,12 +32,13 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             var route = guest.LibvirtDomain is not null && Host.Volumes.Present(disk.Top).IsSocket ? DataRoute.Socket : DataRoute.Default;
             overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume, route))));
         }
-        var control = await guest.ControlAsync();
+        var control = await guest.ControlAsync(Work);
         var take = await control.PrepareOverlaysAsync(Work, overlays);
         guest.Watch.PollNow();
         if (!Work.IsCancelled)
         {
-            await Quiescence.RunAsync(Host, Work, control, quiesce, take, last: () => Host.DecideAsync(Work, true));
+            var quiescence = new Quiescence(Host, Work, control.Agent);
+            await quiescence.RunAsync(quiesce, guest.Orders.RunStatusAsync, take, last: () => Host.DecideAsync(Work, true));
         }
     }
 
