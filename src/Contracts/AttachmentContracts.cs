@@ -49,11 +49,24 @@ public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks
 
 /// <summary>Adds a disk to a libvirt domain, or updates its disk element.</summary>
 /// <param name="Domain">The name or UUID of the libvirt domain.</param>
-public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = false, bool ReadOnly = false);
+/// <param name="Bus">
+/// <c>virtio</c>, <c>scsi</c>, <c>sata</c>, <c>ide</c> or <c>usb</c>. By default a new disk is on virtio.
+/// </param>
+public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = false, bool ReadOnly = false, string? Bus = null)
+{
+    public static IReadOnlyList<string> Buses { get; } = ["virtio", "scsi", "sata", "ide", "usb"];
+}
 
 /// <param name="Target">The disk's target device in the domain, such as <c>vdb</c>.</param>
 /// <param name="Live">The running guest has the disk.</param>
-public sealed record PlugDiskReply(string Domain, string Target, bool Live);
+public sealed record PlugDiskReply(string Domain, string Target, bool Live)
+{
+    /// <summary>The bus of the drive that has got a disk. Null from nodes before version 1.3.0, which ignore the requested bus.</summary>
+    public string? Bus { get; init; }
+
+    /// <summary>What the user should know about the request's result.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+}
 
 /// <summary>Removes a disk from a libvirt domain. The disk stays in the pool.</summary>
 /// <param name="Domain">The name or UUID of the libvirt domain.</param>

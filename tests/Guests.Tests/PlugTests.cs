@@ -65,6 +65,65 @@ public sealed class PlugTests : IDisposable
     }
 
     [Fact]
+    public void A_guest_without_a_free_port_gets_the_disk_at_its_next_start()
+    {
+        var logs = site.CreateDisk("logs");
+        site.Start();
+        site.Libvirt.PlugError = "error: Failed to attach device from /tmp/a error: internal error: No more available PCI slots";
+
+        var reply = site.Attach("logs");
+
+        Assert.False(reply.Live);
+        Assert.Contains("while it runs: No more available PCI slots. Shut it down", Assert.Single(reply.Warnings!));
+        Assert.Equal(site.Host.SocketOf(logs), Drive(site.Defined, "vdb").Layers[0].Path);
+        Assert.DoesNotContain(logs, site.Host.Written);
+    }
+
+    [Theory]
+    [InlineData("sata", "sdb", false)]
+    [InlineData("scsi", "sdb", true)]
+    [InlineData("virtio", "vdb", true)]
+    public void A_disk_goes_to_the_chosen_bus_and_stays_there(string bus, string target, bool isLive)
+    {
+        site.CreateDisk("logs");
+        site.Start();
+
+        var reply = site.Attach(new PlugDiskRequest("vm", "logs", Bus: bus));
+
+        Assert.Equal((target, isLive, isLive), (reply.Target, reply.Live, reply.Warnings is null));
+        Assert.Equal(bus, Drive(site.Defined, target).Bus);
+        Assert.Equal(bus, site.Attach("logs").Bus);
+        Assert.Contains("spm guest detach", Assert.Throws<Refusal>(() => site.Attach(new("vm", "logs", Bus: "usb"))).Message);
+    }
+
+    [Fact]
+    public void The_first_virtio_disk_beside_others_gets_a_warning_that_names_their_bus()
+    {
+        site.CreateDisk("logs");
+        site.Detach("db");
+        Assert.Null(site.Attach(new PlugDiskRequest("vm", "db", Bus: "sata")).Warnings);
+
+        Assert.EndsWith("--bus sata", Assert.Single(site.Attach("logs").Warnings!));
+    }
+
+    [Fact]
+    public void A_medium_prefers_an_empty_drive_and_otherwise_names_the_one_that_it_replaces()
+    {
+        Array.ForEach(["installer", "drivers", "tools"], name => site.CreateDisk(name));
+        Assert.Equal("sda", site.Attach("installer", cdrom: true).Target);
+        Assert.Equal("sdb", site.Attach(new PlugDiskRequest("vm", "drivers", Cdrom: true, Bus: "scsi")).Target);
+        site.Detach("drivers");
+        site.Start();
+
+        Assert.Equal(("sdb", true, null), Outcome(site.Attach("drivers", cdrom: true)));
+        Assert.Equal(("sda", true, null), Outcome(site.Attach("installer", cdrom: true)));
+        Assert.Contains("replaces the medium 'installer' in sda", Outcome(site.Attach("tools", cdrom: true)).Warning);
+
+        static (string Target, bool Live, string? Warning) Outcome(PlugDiskReply reply) =>
+            (reply.Target, reply.Live, reply.Warnings?.Single());
+    }
+
+    [Fact]
     public void A_disk_that_another_host_writes_to_is_not_plugged_in()
     {
         var logs = site.CreateDisk("logs");

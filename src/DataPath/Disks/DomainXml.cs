@@ -62,6 +62,8 @@ sealed class DomainDisk(XElement element)
     /// <summary>The disk's target name, such as <c>vda</c>.</summary>
     public string Target => (string?)element.Element("target")?.Attribute("dev") ?? "";
 
+    public string? Bus => (string?)element.Element("target")?.Attribute("bus");
+
     /// <summary>The device's name in QEMU and in libvirt's events; null unless the domain runs.</summary>
     public string? Alias => (string?)element.Element("alias")?.Attribute("name");
 

@@ -1,7 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -24,63 +23,94 @@ sealed class DiskPlug(
         {
             throw Refusal.Conflict($"{covered.Xml.Target} has an external snapshot, whose data would be lost. {DomainDisks.MergeAdvice}");
         }
-        var defined = stored is null ? null : DriveFor(request, stored, top, map);
-        var plugged = DriveFor(request, live, top, map);
-        var drive = defined ?? plugged;
-        if (drive is not null)
-        {
-            RefuseOtherKind(request, live.Name, drive, isTransient: stored is null);
-        }
+        var drive = DriveChoice.For(request, live, stored, top, map, poolDisks);
         var fresh = elements.Element(top, all, readOnly);
-        fresh.Element("target")!.ReplaceWith(drive?.Element.Element("target") ?? FreeTarget(request.Cdrom, live, stored));
+        fresh.Element("target")!.ReplaceWith(new XElement(drive.Target));
         fresh.SetAttributeValue("device", request.Cdrom ? "cdrom" : "disk");
+        var warnings = WarningsOf(request, drive, live, map);
 
-        var isLive = live.IsRunning && CanChangeNow(plugged, readOnly, isCdrom: request.Cdrom || defined is { IsCdrom: true });
-        if (isLive && poolDisks.Find(live, top, map) is null)
+        var obstacle = live.IsRunning ? await TryPlugAsync(live, drive, fresh, top, map) : null;
+        if (obstacle is not null && stored is null)
         {
-            await HotPlugAsync(live, plugged, fresh);
+            throw Refusal.Conflict($"domain '{live.Name}' is transient, and cannot get {drive.Name} while it runs: {obstacle}.");
         }
-        else if (isLive && !live.HasOwnMonitor)
+        if (obstacle is not null)
         {
-            // The running guest has the disk already, as after a block copy.
-            await attachments.AdoptAsync(live.Uuid, live.Name, top);
+            warnings.Add($"domain '{live.Name}' cannot get {drive.Name} while it runs: {obstacle}. Shut it down and start it again");
         }
         if (stored is not null)
         {
-            await ChangeAsync(stored, DomainPart.Stored, defined, defined is null ? fresh : DiskElements.Renewed(defined, fresh));
+            var element = drive.Defined is null ? fresh : DiskElements.Renewed(drive.Defined, fresh);
+            await ChangeAsync(stored, DomainPart.Stored, drive.Defined, element);
         }
-        var target = new DomainDisk(fresh).Target;
         if (host.Volumes.Present(top).IsSocket)
         {
-            await metadata.RecordAsync(live.Uuid, attached: target);
+            await metadata.RecordAsync(live.Uuid, attached: drive.Name);
         }
-        return new PlugDiskReply(live.Name, target, isLive);
+        var isLive = live.IsRunning && obstacle is null;
+        return new PlugDiskReply(live.Name, drive.Name, isLive) { Bus = drive.Bus, Warnings = warnings is [] ? null : warnings };
     }
 
-    /// <returns>The existing drive that gets the disk; null if it needs a new one.</returns>
-    DomainDisk? DriveFor(PlugDiskRequest request, DomainXml domain, VolumeInfo top, DiskMap map)
+    List<string> WarningsOf(PlugDiskRequest request, DriveChoice drive, DomainXml live, DiskMap map)
     {
-        if (poolDisks.Find(domain, top, map) is { } same)
+        List<string> warnings = [];
+        var media = new[] { drive.Plugged, drive.Defined }.OfType<DomainDisk>().Where(one => !drive.HasDisk && one.Layers is not []);
+        foreach (var medium in media.Select(one => MediumOf(one, live, map)).Distinct())
         {
-            return same.Xml;
+            warnings.Add($"this replaces the medium '{medium}' in {drive.Name}, because the domain has no empty drive");
         }
-        if (!domain.IsRunning && DriveFromBeforeMove(domain, top, map) is { } outdated)
+        var others = live.Disks.Where(disk => !disk.IsCdrom).ToList();
+        var isDefaultVirtio = request.Bus is null && drive.Existing is null && drive.Bus == "virtio";
+        if (isDefaultVirtio && others is [{ Bus: { } usual }, ..] && others.TrueForAll(disk => disk.Bus != "virtio"))
         {
-            return outdated;
+            warnings.Add($"{drive.Name} is the first virtio disk of domain '{live.Name}', and its system may have no driver for it. "
+                + $"In that case detach the disk, and attach it with --bus {usual}");
         }
-        return request.Cdrom ? domain.Disks.FirstOrDefault(disk => disk.IsCdrom) : null;
+        return warnings;
     }
 
-    static DomainDisk? DriveFromBeforeMove(DomainXml domain, VolumeInfo top, DiskMap map)
+    string MediumOf(DomainDisk drive, DomainXml domain, DiskMap map)
     {
-        bool HasFormerSockets(DomainDisk disk) =>
-            PathReference.BehindAnySockets(disk) is { } reference && DiskResolver.Resolve(reference, map).Volume == top;
-
-        return domain.Disks.FirstOrDefault(disk => MovedDisk.IsNamedBy(disk, top, map)) ?? domain.Disks.FirstOrDefault(HasFormerSockets);
+        var volume = poolDisks.Of(domain with { Disks = [drive] }) is [var ours] ? ours.TopIn(map) : null;
+        return volume?.Alias ?? drive.Layers[0].Path;
     }
 
-    /// <summary>A CD-ROM drive cannot be hot-plugged on IDE or SATA, and a drive keeps its access mode until the next start.</summary>
-    static bool CanChangeNow(DomainDisk? plugged, bool readOnly, bool isCdrom) => plugged is null ? !isCdrom : plugged.ReadOnly == readOnly;
+    /// <returns>Why the disk has to wait for the guest's next start; null if the running guest has it.</returns>
+    async Task<string?> TryPlugAsync(DomainXml live, DriveChoice drive, XElement fresh, VolumeInfo top, DiskMap map)
+    {
+        if (ObstacleOf(drive, new DomainDisk(fresh)) is { } obstacle)
+        {
+            return obstacle;
+        }
+        if (poolDisks.Find(live, top, map) is not null)
+        {
+            // The running guest has the disk already, as after a block copy.
+            await (live.HasOwnMonitor ? Task.CompletedTask : attachments.AdoptAsync(live.Uuid, live.Name, top));
+            return null;
+        }
+        try
+        {
+            await HotPlugAsync(live, drive.Plugged, fresh);
+            return null;
+        }
+        catch (Refusal refused) when (LibvirtErrors.NeedsRestart(refused))
+        {
+            return LibvirtErrors.CauseOf(refused);
+        }
+    }
+
+    static string? ObstacleOf(DriveChoice drive, DomainDisk wanted)
+    {
+        if (drive.Plugged is { } plugged)
+        {
+            return plugged.ReadOnly == wanted.ReadOnly ? null : "a drive keeps its access mode";
+        }
+        if (wanted.IsCdrom || drive.Defined is { IsCdrom: true })
+        {
+            return "it has no such CD-ROM drive";
+        }
+        return drive.Bus is "sata" or "ide" ? $"{drive.Bus} has no hot-plug" : null;
+    }
 
     async Task HotPlugAsync(DomainXml live, DomainDisk? plugged, XElement fresh)
     {
@@ -106,43 +136,4 @@ sealed class DiskPlug(
 
     Task ChangeAsync(DomainXml domain, DomainPart part, DomainDisk? drive, XElement element) =>
         drive is null ? host.Libvirt.AttachAsync(domain.Uuid, part, element) : host.Libvirt.UpdateAsync(domain.Uuid, part, element);
-
-    /// <summary>An existing drive keeps its device type. Only a disk in a stored definition can change its access mode.</summary>
-    static void RefuseOtherKind(PlugDiskRequest request, string domain, DomainDisk drive, bool isTransient)
-    {
-        var changesType = request.Cdrom && !drive.IsCdrom;
-        var changesMode = drive.ReadOnly != (request.ReadOnly || request.Cdrom);
-        var keepsMode = drive.IsCdrom || isTransient;
-        if (changesType || changesMode && keepsMode)
-        {
-            var mode = drive.ReadOnly ? "read-only" : "writable";
-            var kind = drive.IsCdrom ? "CD-ROM" : "disk";
-            throw Refusal.Conflict($"domain '{domain}' has it as the {mode} {kind} {drive.Target}. To change that, first run "
-                + $"'spm guest detach {Shell.Word(domain)} {Shell.Word(drive.Target)}'.");
-        }
-    }
-
-    static XElement FreeTarget(bool isCdrom, DomainXml live, DomainXml? stored)
-    {
-        var bus = isCdrom ? CdromBusOf(live) : "virtio";
-        var prefix = bus switch
-        {
-            "virtio" => "vd",
-            "ide" => "hd",
-            _ => "sd",
-        };
-        var letters = Enumerable.Range('a', 26).Select(letter => $"{(char)letter}").ToList();
-        var names = letters.Prepend("").SelectMany(first => letters.Select(last => prefix + first + last));
-        var taken = live.Disks.Concat(stored?.Disks ?? []).Select(disk => disk.Target);
-        return new XElement("target", new XAttribute("dev", names.Except(taken).First()), new XAttribute("bus", bus));
-    }
-
-    static string CdromBusOf(DomainXml domain)
-    {
-        if (domain.Machine.Contains("q35", StringComparison.Ordinal))
-        {
-            return "sata";
-        }
-        return domain.Machine.StartsWith("pc", StringComparison.Ordinal) ? "ide" : "scsi";
-    }
 }

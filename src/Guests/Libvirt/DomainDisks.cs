@@ -96,9 +96,11 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
     public static void VerifyOptions(DomainXml domain, PoolDisk disk, VolumeInfo top, DiskLayer present)
     {
         var (type, cache, policy) = (disk.Layers.First().Type, disk.Xml.Driver("cache") ?? "default", disk.Xml.Driver("error_policy"));
+        // A running drive keeps its options when it gets a medium. Its cache cannot be stale: nothing writes a volume that has readers.
+        var needsDirectIo = present.IsDevice && !disk.Xml.IsCdrom;
         var problem =
             type != LibvirtDisk.TypeOf(present) ? $"has type='{type}', but this host needs type='{LibvirtDisk.TypeOf(present)}'"
-            : !disk.Xml.BypassesCache && present.IsDevice ? $"has cache='{cache}', but a shared LUN needs cache='none'"
+            : !disk.Xml.BypassesCache && needsDirectIo ? $"has cache='{cache}', but a shared LUN needs cache='none'"
             : disk.Xml.ReadOnly ? null
             : cache == "unsafe" ? "has cache='unsafe', which ignores the guest's flushes"
             : policy is "report" or "ignore" && !present.IsRaw

@@ -25,9 +25,6 @@ static class Virsh
         }
     }
 
-    /// <summary>The last of virsh's messages. Those before it name the command, and perhaps a temporary file.</summary>
-    public static string CauseOf(Refusal failed) => failed.Message.Split("error: ")[^1].Trim();
-
     public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
         CallAsync([verb, "--domain", domain, .. arguments]);
 

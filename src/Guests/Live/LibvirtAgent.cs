@@ -45,7 +45,7 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
         }
         catch (Refusal failed)
         {
-            var cause = Virsh.CauseOf(failed);
+            var cause = LibvirtErrors.CauseOf(failed);
             if (failed.Message.Split("unable to execute QEMU agent command ", 2) is [_, var answer])
             {
                 throw Refusal.Conflict($"the guest agent refused {PlainText.Line(string.Concat(answer.Take(LongestAnswer)))}");

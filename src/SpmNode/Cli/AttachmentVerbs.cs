@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -50,14 +51,24 @@ static class AttachmentVerbs
     public static Command Plug()
     {
         var domain = new Argument<string>("guest") { Description = "name or UUID of the libvirt domain" };
-        var cdrom = new Option<bool>("--cdrom") { Description = "insert the disk into the domain's CD-ROM drive, adding one if necessary" };
+        var cdrom = new Option<bool>("--cdrom")
+        {
+            Description = "insert the disk into a CD-ROM drive, preferably an empty one; a drive is added if there is none",
+        };
+        var bus = new Option<string>("--bus") { Description = "the drive's bus; virtio for a new disk by default" }
+            .AcceptOnlyFromAmong([.. PlugDiskRequest.Buses]);
         var command = new Command("attach", "Add a disk to a libvirt domain, running or not, or correct its disk element.")
-        { domain, disk, cdrom, readOnly, on, url, json };
+        { domain, disk, cdrom, bus, readOnly, on, url, json };
         command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);
-            var plugged = await node.PlugAsync(
-                new PlugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly)));
+            var plugged = await node.PlugAsync(new PlugDiskRequest(
+                parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly), parsed.GetValue(bus)));
+            DefinitionVerbs.Warn(plugged.Warnings);
+            if (parsed.GetValue(bus) is not null && plugged.Bus is null)
+            {
+                DefinitionVerbs.Warn("the node runs an earlier release, which has ignored --bus");
+            }
             Output.Print(parsed.GetValue(json), plugged, PlainText.Line(
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));

@@ -1,0 +1,126 @@
+using System.Xml.Linq;
+using OvirtSpm.Guests.References;
+
+namespace OvirtSpm.Guests.Libvirt;
+
+/// <summary>The drive that <c>spm guest attach</c> gives a disk to.</summary>
+/// <param name="Defined">The drive in the stored definition; null if that needs a new one, or if the domain is transient.</param>
+/// <param name="Plugged">The drive in the domain's current XML.</param>
+/// <param name="Target">The <c>target</c> element of the drive, whether it exists or not.</param>
+/// <param name="HasDisk">The drive stands for the disk already, perhaps with an outdated path.</param>
+sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Target, bool HasDisk)
+{
+    public DomainDisk? Existing => Defined ?? Plugged;
+
+    public string Name => Target.Attribute("dev")!.Value;
+
+    public string? Bus => (string?)Target.Attribute("bus");
+
+    /// <param name="stored">Null for a transient domain.</param>
+    /// <exception cref="Refusal">The domain has the disk in a drive of another kind.</exception>
+    public static DriveChoice For(
+        PlugDiskRequest request, DomainXml live, DomainXml? stored, VolumeInfo top, DiskMap map, DomainDisks poolDisks)
+    {
+        RequireKnownBus(request);
+        DomainDisk? WithDisk(DomainXml domain) => poolDisks.Find(domain, top, map)?.Xml ?? FromBeforeMove(domain, top, map);
+
+        var defined = stored is null ? null : WithDisk(stored);
+        var plugged = WithDisk(live);
+        var hasDisk = (defined ?? plugged) is not null;
+        if (request.Cdrom && ((defined ?? plugged) ?? BestCdrom(request.Bus, live, stored)) is { Target: var name })
+        {
+            defined ??= CdromAt(stored, name);
+            plugged ??= CdromAt(live, name);
+        }
+        if ((defined ?? plugged) is not { } drive)
+        {
+            return new(null, null, FreeTarget(request.Bus ?? DefaultBus(request, live), live, stored), HasDisk: false);
+        }
+        RefuseOtherKind(request, live.Name, drive, isTransient: stored is null);
+        return new(defined, plugged, drive.Element.Element("target")!, hasDisk);
+    }
+
+    static void RequireKnownBus(PlugDiskRequest request)
+    {
+        if (request.Bus is { } bus && !PlugDiskRequest.Buses.Contains(bus))
+        {
+            throw Refusal.Invalid($"'bus' is '{bus}', but must be one of {string.Join(", ", PlugDiskRequest.Buses)}.");
+        }
+        if (request is { Cdrom: true, Bus: "virtio" })
+        {
+            throw Refusal.Invalid("virtio has no CD-ROM drives. Choose another bus, such as scsi.");
+        }
+    }
+
+    static DomainDisk? FromBeforeMove(DomainXml domain, VolumeInfo top, DiskMap map)
+    {
+        if (domain.IsRunning)
+        {
+            return null;
+        }
+        bool HasFormerSockets(DomainDisk disk) =>
+            PathReference.BehindAnySockets(disk) is { } reference && DiskResolver.Resolve(reference, map).Volume == top;
+
+        return domain.Disks.FirstOrDefault(disk => MovedDisk.IsNamedBy(disk, top, map)) ?? domain.Disks.FirstOrDefault(HasFormerSockets);
+    }
+
+    /// <summary>Prefers a drive that the guest has now, and among those one that is empty now and at the next start.</summary>
+    static DomainDisk? BestCdrom(string? bus, DomainXml live, DomainXml? stored)
+    {
+        bool IsCandidate(DomainDisk drive) => drive.IsCdrom && (bus is null || drive.Bus == bus);
+        bool HasMedium(DomainXml? domain, DomainDisk drive) => CdromAt(domain, drive.Target)?.Layers is [_, ..];
+
+        return live.Disks.Concat(stored?.Disks ?? []).Where(IsCandidate)
+            .OrderBy(drive => CdromAt(live, drive.Target) is null)
+            .ThenBy(drive => HasMedium(live, drive))
+            .ThenBy(drive => HasMedium(stored, drive))
+            .FirstOrDefault();
+    }
+
+    static DomainDisk? CdromAt(DomainXml? domain, string target) =>
+        domain?.Disks.FirstOrDefault(drive => drive.IsCdrom && drive.Target == target);
+
+    /// <summary>An existing drive keeps its device type and its bus. Only a disk in a stored definition can change its access mode.</summary>
+    static void RefuseOtherKind(PlugDiskRequest request, string domain, DomainDisk drive, bool isTransient)
+    {
+        var changesType = request.Cdrom && !drive.IsCdrom;
+        var changesBus = request.Bus is not null && request.Bus != drive.Bus;
+        var changesMode = drive.ReadOnly != (request.ReadOnly || request.Cdrom);
+        var keepsMode = drive.IsCdrom || isTransient;
+        if (changesType || changesBus || changesMode && keepsMode)
+        {
+            var mode = drive.ReadOnly ? "read-only" : "writable";
+            var kind = drive.IsCdrom ? "CD-ROM" : "disk";
+            var bus = changesBus ? $" on {drive.Bus}" : "";
+            throw Refusal.Conflict($"domain '{domain}' has it as the {mode} {kind} {drive.Target}{bus}. To change that, first run "
+                + $"'spm guest detach {Shell.Word(domain)} {Shell.Word(drive.Target)}'.");
+        }
+    }
+
+    static string DefaultBus(PlugDiskRequest request, DomainXml domain)
+    {
+        if (!request.Cdrom)
+        {
+            return "virtio";
+        }
+        if (domain.Machine.Contains("q35", StringComparison.Ordinal))
+        {
+            return "sata";
+        }
+        return domain.Machine.StartsWith("pc", StringComparison.Ordinal) ? "ide" : "scsi";
+    }
+
+    static XElement FreeTarget(string bus, DomainXml live, DomainXml? stored)
+    {
+        var prefix = bus switch
+        {
+            "virtio" => "vd",
+            "ide" => "hd",
+            _ => "sd",
+        };
+        var letters = Enumerable.Range('a', 26).Select(letter => $"{(char)letter}").ToList();
+        var names = letters.Prepend("").SelectMany(first => letters.Select(last => prefix + first + last));
+        var taken = live.Disks.Concat(stored?.Disks ?? []).Select(disk => disk.Target);
+        return new XElement("target", new XAttribute("dev", names.Except(taken).First()), new XAttribute("bus", bus));
+    }
+}
