@@ -1,6 +1,3 @@
-using System.Security.Cryptography;
-using System.Xml.Linq;
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Disks;
@@ -65,7 +62,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
 
     async Task<DefinitionReply> RestoreAsync(NodeClient node, RestoreTarget target)
     {
-        var definition = copyName is null ? archive.Definition : PortableXml.Edit(archive.Definition, Rename);
+        var definition = copyName is null ? archive.Definition : new GuestCopy(copyName, context.NoteOnce).Of(archive.Definition);
         await node.StepAsync(new(DefinitionAction.CheckVacancy, name, $"{definition.Root}"));
         CheckOriginals();
         await source.VerifyAsync();
@@ -172,24 +169,6 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         await using var pool = target.OpenTransfer(context.Connect);
         return await context.WithBarAsync($"restoring {disk.Target}", progress =>
             pool.ImportAsync(request, content, progress, context.Stop));
-    }
-
-    void Rename(DomainXml copy)
-    {
-        var (root, uuid) = (copy.Root, Guid.NewGuid());
-        root.SetElementValue("name", name);
-        root.SetElementValue("uuid", uuid);
-        root.Element("genid")?.SetValue(Guid.NewGuid());
-        root.Elements("sysinfo").Descendants("entry").Where(entry => (string?)entry.Attribute("name") == "uuid").Remove();
-        // libvirt then derives the NVRAM's path from the new name.
-        root.Elements("os").Elements("nvram").Nodes().Remove();
-        root.Elements("os").Elements("nvram").Attributes("type").Remove();
-        foreach (var card in root.Elements("devices").Elements("interface"))
-        {
-            var tail = string.Join(':', RandomNumberGenerator.GetBytes(3).Select(part => $"{part:x2}"));
-            card.Elements().Where(child => child.Name.LocalName is "mac" or "target").Remove();
-            card.Add(new XElement("mac", new XAttribute("address", $"52:54:00:{tail}")));
-        }
     }
 
     string KeyOf(ArchivedDisk disk) => GuestSource.KeyOf($"{name} {disk.Target} {disk.Image} {disk.Id}");

@@ -119,6 +119,8 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         var unsaved = new UnsavedDisks(context, domains, archive.Definition, isCopy);
         var copy = DomainXml.Parse($"{definition.Root}");
+        // A new generation id tells the guest that it has gone back in time. A Windows domain controller depends on that.
+        copy.Root.Element("genid")?.SetValue(Guid.NewGuid());
         foreach (var disk in copy.Disks)
         {
             if (disk.Element.Element("source") is not { } source)

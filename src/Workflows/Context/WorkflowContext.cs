@@ -33,11 +33,13 @@ sealed record WorkflowContext(ConnectNode Connect)
     public void Warn(string text) => Progress.Note($"warning: {text}");
 
     /// <summary>For a warning that each of many disks would cause.</summary>
-    public void WarnOnce(string text)
+    public void WarnOnce(string text) => NoteOnce($"warning: {text}");
+
+    public void NoteOnce(string text)
     {
-        if (!Progress.Details.Notes.Contains($"warning: {text}"))
+        if (!Progress.Details.Notes.Contains(text))
         {
-            Warn(text);
+            Note(text);
         }
     }
 

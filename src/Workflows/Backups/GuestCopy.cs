@@ -1,0 +1,96 @@
+using System.Security.Cryptography;
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+
+namespace OvirtSpm.Workflows.Backups;
+
+/// <summary>The definition of a guest that is restored beside its original. It shares nothing that only one guest can have.</summary>
+/// <param name="note">Receives each change that the user could miss.</param>
+sealed class GuestCopy(string name, Action<string> note)
+{
+    static readonly XName[] CharacterDevices = ["serial", "console", "parallel", "channel"];
+    static readonly XName[] PortAttributes = ["port", "tlsPort", "websocket"];
+
+    public DomainXml Of(DomainXml original) => PortableXml.Edit(original, copy =>
+    {
+        RenewIdentity(copy.Root);
+        var devices = copy.Root.Elements("devices").Elements().ToList();
+        devices.FindAll(device => device.Name == "interface").ForEach(RenewCard);
+        devices.FindAll(device => device.Name == "graphics").ForEach(RenewDisplay);
+        devices.FindAll(device => CharacterDevices.Contains(device.Name)).ForEach(RenewCharacterDevice);
+        foreach (var cid in devices.Where(device => device.Name == "vsock").Elements("cid"))
+        {
+            cid.ReplaceAttributes(new XAttribute("auto", "yes"));
+        }
+    });
+
+    void RenewIdentity(XElement root)
+    {
+        root.SetElementValue("name", name);
+        root.SetElementValue("uuid", Guid.NewGuid());
+        root.Elements("sysinfo").Descendants("entry").Where(entry => (string?)entry.Attribute("name") == "uuid").Remove();
+        // libvirt then derives the NVRAM's path from the new name.
+        root.Elements("os").Elements("nvram").Nodes().Remove();
+        root.Elements("os").Elements("nvram").Attributes("type").Remove();
+    }
+
+    static void RenewCard(XElement card)
+    {
+        var tail = string.Join(':', RandomNumberGenerator.GetBytes(3).Select(part => $"{part:x2}"));
+        card.Elements().Where(child => child.Name.LocalName is "mac" or "target").Remove();
+        card.Add(new XElement("mac", new XAttribute("address", $"52:54:00:{tail}")));
+    }
+
+    void RenewDisplay(XElement display)
+    {
+        var ports = display.Attributes().Where(one => PortAttributes.Contains(one.Name) && one.Value != "-1").ToList();
+        var isAutomatic = (string?)display.Attribute("autoport") == "yes";
+        if (ports is [var first, ..] && !isAutomatic)
+        {
+            note($"the copy's display gets a free port instead of {first.Value}; 'virsh domdisplay {Shell.Word(name)}' shows it");
+            display.SetAttributeValue("autoport", "yes");
+        }
+        ports.ForEach(port => port.Value = "-1");
+        if (display.Attribute("socket") is not null && display.Element("listen") is null)
+        {
+            display.Add(new XElement("listen", new XAttribute("type", "socket")));
+        }
+        // libvirt then chooses a socket in the guest's own directory.
+        display.DescendantsAndSelf().Attributes("socket").Remove();
+    }
+
+    void RenewCharacterDevice(XElement device)
+    {
+        var type = (string?)device.Attribute("type");
+        var source = device.Element("source");
+        var createsSocket = type == "unix" && (string?)source?.Attribute("mode") == "bind";
+        RenewPath(device.Element("log")?.Attribute("file"));
+        if (type == "unix" && device.Name == "channel" && (string?)device.Element("target")?.Attribute("type") == "virtio")
+        {
+            // libvirt then chooses a socket in the guest's own directory.
+            device.Elements("source").Remove();
+        }
+        else if (type == "file" || createsSocket)
+        {
+            RenewPath(source?.Attribute("path"));
+        }
+        else if (type is "unix" or "tcp" or "udp" or "pipe" or "dev")
+        {
+            note($"the copy's <{device.Name}> is a pseudo-terminal, because its {type} connection belongs to the original");
+            device.SetAttributeValue("type", "pty");
+            device.Elements().Where(child => child.Name.LocalName is "source" or "protocol").Remove();
+        }
+    }
+
+    void RenewPath(XAttribute? path)
+    {
+        if (path is null)
+        {
+            return;
+        }
+        var own = $"{Path.ChangeExtension(path.Value, null)}-{name}{Path.GetExtension(path.Value)}";
+        note($"the copy has {own} instead of {path.Value}");
+        path.Value = own;
+    }
+}

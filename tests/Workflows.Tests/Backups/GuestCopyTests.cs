@@ -1,0 +1,34 @@
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Workflows.Backups;
+
+namespace OvirtSpm.Workflows.Tests.Backups;
+
+public sealed class GuestCopyTests
+{
+    [Theory]
+    [InlineData("<graphics type='vnc' port='5911' autoport='no' websocket='5700'/>",
+        "<graphics type='vnc' port='-1' autoport='yes' websocket='-1'/>", "5911")]
+    [InlineData("<graphics type='spice' port='-1' autoport='yes'/>", "<graphics type='spice' port='-1' autoport='yes'/>", null)]
+    [InlineData("<graphics type='vnc' socket='/run/db.vnc'><listen type='socket' socket='/run/db.vnc'/></graphics>",
+        "<graphics type='vnc'><listen type='socket'/></graphics>", null)]
+    [InlineData("<serial type='file'><source path='/var/log/db.log'/></serial>",
+        "<serial type='file'><source path='/var/log/db-test.log'/></serial>", "/var/log/db-test.log")]
+    [InlineData("<console type='pty'><log file='/var/log/v1.2/db'/></console>",
+        "<console type='pty'><log file='/var/log/v1.2/db-test'/></console>", "db-test")]
+    [InlineData("<serial type='tcp'><source mode='bind' service='4555'/><protocol type='telnet'/></serial>", "<serial type='pty'/>", "tcp")]
+    [InlineData("<channel type='unix'><source mode='bind' path='/run/db.agent'/><target type='virtio'/></channel>",
+        "<channel type='unix'><target type='virtio'/></channel>", null)]
+    [InlineData("<vsock><cid auto='no' address='7'/></vsock>", "<vsock><cid auto='yes'/></vsock>", null)]
+    public void A_copy_shares_no_port_socket_or_log_with_its_original(string device, string expected, string? noted)
+    {
+        List<string> notes = [];
+        var original = DomainXml.Parse($"<domain><name>db</name><uuid>{Guid.AllBitsSet}</uuid><devices>{device}</devices></domain>");
+
+        var copy = new GuestCopy("test", notes.Add).Of(original);
+
+        Assert.Equal($"{XElement.Parse(expected)}", $"{copy.Root.Element("devices")!.Elements().Single()}");
+        Assert.Equal(noted is null ? 0 : 1, notes.Count);
+        Assert.All(notes, note => Assert.Contains(noted!, note, StringComparison.Ordinal));
+    }
+}
