@@ -76,7 +76,7 @@ public sealed record GuestProgress(
     /// <summary>Why the guest's file systems were not frozen. Null from nodes before version 1.3.0.</summary>
     public string? WhyNotFrozen { get; init; }
 
-    /// <summary>The guest has an agent, which has failed to freeze its file systems.</summary>
+    /// <summary>The guest has an agent, but its file systems could not be frozen.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AgentFailed { get; init; }
 }

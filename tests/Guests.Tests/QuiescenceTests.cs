@@ -40,7 +40,7 @@ public sealed class QuiescenceTests : IDisposable
     {
         var status = site.World.Await(Begin("try", runStatus: "paused"));
 
-        Assert.Equal((false, "the guest was not running", false), (status.Frozen, status.WhyNotFrozen, status.AgentFailed));
+        Assert.Equal((false, "the guest was not running", true), (status.Frozen, status.WhyNotFrozen, status.AgentFailed));
         Assert.Empty(Agent.Commands);
     }
 

@@ -7,6 +7,8 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
 {
     const int LongestAnswer = 200;
 
+    public async Task<bool> IsPresentAsync() => (await libvirt.CurrentAsync($"{domain}")).HasConnectedAgent;
+
     public async Task FreezeAsync()
     {
         RequireAgent(await libvirt.CurrentAsync($"{domain}"));

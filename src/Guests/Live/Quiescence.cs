@@ -81,7 +81,7 @@ sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
     {
         if (runStatus != "running")
         {
-            return new Lapse("the guest was not running", IsFailure: false);
+            return new Lapse("the guest was not running", IsFailure: await agent.IsPresentAsync());
         }
         if (host.Thaws.IsOwed(task.Note.Qmp))
         {

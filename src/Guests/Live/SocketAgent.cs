@@ -4,6 +4,8 @@ namespace OvirtSpm.Guests.Live;
 /// <param name="agent">Null if the node was not given that socket.</param>
 sealed class SocketAgent(GuestAgent? agent) : IGuestAgent
 {
+    public Task<bool> IsPresentAsync() => Task.FromResult(agent is not null);
+
     public async Task FreezeAsync()
     {
         try

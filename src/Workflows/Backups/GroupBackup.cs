@@ -152,7 +152,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         }
         await following;
         Saved.AddRange(folder.Publish());
-        ReportQuiescing(task.Guest);
+        ReportQuiescing(task.Guest!);
         return true;
     }
 
