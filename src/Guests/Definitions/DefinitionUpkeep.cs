@@ -13,6 +13,7 @@ sealed class DefinitionUpkeep(
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
     const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
+    const string Blocked = "cannot be started on this host, nor migrated to it";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
@@ -42,6 +43,22 @@ sealed class DefinitionUpkeep(
         folder.Write($"{guest.Name}.xml", $"{Heading}{(await sources.RenderAsync(guest.Definition, guest.Valid.Revision, all)).Root}\n");
     });
 
+    /// <returns>Why this host's libvirt cannot have the guest; null if it can, or if its files are unreadable.</returns>
+    public string? CheckForClash(RegisteredGuest guest)
+    {
+        try
+        {
+            var clash = local.Clashes.Describe(guest);
+            Report(guest, Blocked, clash);
+            return clash;
+        }
+        catch (Refusal unreadable)
+        {
+            DiagnosticLog.Tasks.Debug($"guest '{guest.Name}' was not compared with libvirt's definitions: {unreadable.Message}");
+            return null;
+        }
+    }
+
     /// <summary>H5: Pacemaker takes a missing file for a stopped guest, so the file stays while the guest runs.</summary>
     public async Task WithdrawAsync(string name)
     {
@@ -69,6 +86,7 @@ sealed class DefinitionUpkeep(
         foreach (var guest in guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)))
         {
             await PublishAsync(guest, all);
+            CheckForClash(guest);
             await TryAsync(guest, Completing, async () => areComplete &= await formerRecords.CompleteAsync(guest, all));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
@@ -102,6 +120,10 @@ sealed class DefinitionUpkeep(
     {
         foreach (var guest in store.Seen.Where(guest => guest.Record is { IsMoving: false }))
         {
+            if (problems.ContainsKey((guest.Volume.Uuid, Blocked)))
+            {
+                CheckForClash(guest);
+            }
             Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
         }
     }

@@ -211,7 +211,11 @@ sealed class GuestDefinitions : IGuestDefinitions
         switch (step.Action)
         {
             case DefinitionAction.Find:
-                return await PublishAsync(guest);
+                if (Upkeep.CheckForClash(guest) is { } clash)
+                {
+                    notes.Warnings.Add(clash);
+                }
+                return await PublishAsync(guest, notes);
             case DefinitionAction.Begin:
                 // A manager that repeats a refused start then finds the current XML.
                 await Upkeep.PublishAsync(guest);

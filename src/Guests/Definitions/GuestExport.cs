@@ -9,7 +9,12 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
     public async Task<DefinitionStepReply> ExportAsync(RegisteredGuest guest)
     {
         var definition = await local.EditedAsync(guest) ?? guest.Definition;
-        return await ReplyAsync(definition, guest);
+        var reply = await ReplyAsync(definition, guest);
+        if (local.Clashes.Describe(guest) is not { } clash)
+        {
+            return reply;
+        }
+        return reply with { Warnings = [.. reply.Warnings ?? [], $"the backup has the registered guest '{guest.Name}', but {clash}"] };
     }
 
     /// <returns>No archive if this host's libvirt does not have the guest either.</returns>

@@ -9,6 +9,8 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
 {
     readonly ConcurrentDictionary<Guid, (DateTime Written, string Revision, bool IsEdited)> checks = [];
 
+    public DefinitionClashes Clashes { get; } = new(folder);
+
     public void RequireLibvirt()
     {
         if (!folder.HasLibvirt)
@@ -34,10 +36,6 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     public async Task<DomainXml?> FindUnderAnyNameAsync(RegisteredGuest guest) =>
         folder.HasLibvirt && Definitions().Exists(domain => domain.Uuid == guest.Uuid) ? await ReadAsync($"{guest.Uuid}") : null;
 
-    /// <summary>A start leaves a definition on its host, which stays when the guest is unregistered or renamed on another one.</summary>
-    public static string LeftoverAdvice(DomainXml leftover) =>
-        $"If this host's definition is left from an earlier guest, run 'virsh undefine {leftover.Uuid} --keep-nvram --keep-tpm' here";
-
     /// <returns>The portable XML with which the guest runs on this host; null if it does not.</returns>
     public async Task<DomainXml?> RunningAsync(DomainXml guest)
     {
@@ -57,10 +55,9 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     {
         RequireLibvirt();
         var local = await FindAsync(guest);
-        if (local is null && Definitions().Find(other => other.Name == guest.Name || other.Uuid == guest.Uuid) is { } clash)
+        if (local is null && Clashes.Describe(guest) is { } clash)
         {
-            throw Refusal.Conflict($"libvirt on this host has another definition with the name or the UUID of guest '{guest.Name}': "
-                + $"'{clash.Name}' with {clash.Uuid}. {LeftoverAdvice(clash)}.");
+            throw Refusal.Conflict($"{clash}.");
         }
         var edited = keepsEdits ? await EditedAsync(guest, local) : null;
         if (edited is null && local?.Disks.FirstOrDefault(IsCovered) is { } covered)

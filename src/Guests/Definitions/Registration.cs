@@ -16,11 +16,20 @@ sealed class Registration(
             throw Refusal.Invalid($"the XML defines the guest '{domain.Name}', not '{step.Guest}'.");
         }
         var found = await locator.FindAsync($"{domain.Uuid}", step.Direct) ?? await locator.FindAsync(domain.Name, step.Direct);
+        if (found is { Node: { } node } && step.Xml is null && found.Guest.Uuid == domain.Uuid)
+        {
+            // Only that node can tell a rename from a leftover.
+            return (await OtherDomains.AskAsync(node, step)).Guest!;
+        }
+        if (found is { Own: { } renamed } && step.Xml is null && DefinitionClashes.IsRename(domain, renamed))
+        {
+            return await RenameAsync(renamed, domain.Name, step);
+        }
         if (found?.Guest is { } other && (other.Name, other.Uuid) != (domain.Name, domain.Uuid))
         {
             throw Refusal.Conflict($"the pool has the guest '{other.Name}' with UUID {other.Uuid}, and this one is '{domain.Name}' with "
-                + $"{domain.Uuid}. {LocalDefinitions.LeftoverAdvice(domain)}. Otherwise choose another name and UUID, or run "
-                + $"'spm guest unregister {Shell.Word(other.Name)}' first.");
+                + $"{domain.Uuid}. {DefinitionClashes.LeftoverAdvice(domain.Uuid)}. Otherwise choose another name and UUID, or "
+                + $"run 'spm guest unregister {Shell.Word(other.Name)}' first.");
         }
         if (found?.Node is { } owner)
         {
@@ -72,7 +81,10 @@ sealed class Registration(
             await runDisks.RefuseOtherWriterAsync(record);
             // H12: this may be the only definition.
             notes.Kept.Add(kept.Keep(guest.Valid));
-            await TryDefineAsync(guest, notes);
+            if (await local.FindUnderAnyNameAsync(guest) is not { } own || !DefinitionClashes.IsRename(own, guest))
+            {
+                await TryDefineAsync(guest, notes);
+            }
         }
         // H11: if libvirt has another guest with this name, the NVRAM's path is that guest's.
         if (await local.FindUnderAnyNameAsync(guest) is { } defined)
@@ -142,6 +154,25 @@ sealed class Registration(
             guest = await runs.ChangeDisksAsync(guest, held => held.Union([id]));
         }
         return guest;
+    }
+
+    /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
+    async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, string name, DefinitionStep step)
+    {
+        PortabilityCheck.RequireName(name);
+        if (await locator.FindAsync(name) is not null)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' cannot be renamed to '{name}', because the pool has another guest of that name. "
+                + $"Choose another with 'virsh domrename {Shell.Word(name)} NAME'.");
+        }
+        var removed = await UnregisterAsync(guest, force: false);
+        var registered = await RegisterAsync(step);
+        var renaming = $"the guest was named '{guest.Name}'. Its earlier backups, and a cluster manager's resource, still have that name";
+        return registered with
+        {
+            Warnings = [renaming, .. removed.Warnings ?? [], .. registered.Warnings ?? []],
+            Kept = [.. removed.Kept ?? [], .. registered.Kept ?? []],
+        };
     }
 
     void RefuseRunning(RegisteredGuest guest)

@@ -2,7 +2,9 @@ using System.CommandLine;
 using System.Text;
 using System.Xml;
 using System.Xml.Linq;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -19,11 +21,17 @@ static class DefinitionVerbs
         var file = new Option<string>("--file") { Description = "take the definition from this XML file instead of libvirt" };
         var command = Verb(
             "register", "Store a libvirt guest's definition, UEFI variables and TPM in the pool, so that any host can start it. Repeat "
-            + "the command after 'virsh edit'.",
-            (node, guest, parsed) => node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null),
-            guest => $"is registered at revision {guest.Revision}");
+            + "the command after 'virsh edit' or 'virsh domrename'.",
+            RegisterAsync, guest => $"is registered at revision {guest.Revision}");
         command.Options.Insert(0, file);
         return command;
+
+        async Task<DefinitionReply> RegisterAsync(NodeClient node, string guest, ParseResult parsed)
+        {
+            var registered = await node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null);
+            await (await OtherHostsAsync(node)).WarnOfClashesAsync(registered);
+            return registered;
+        }
     }
 
     public static Command Unregister()
@@ -36,22 +44,28 @@ static class DefinitionVerbs
         command.Options.Insert(0, force);
         return command;
 
-        // With --domain, a repetition must not find the guest's other record.
-        async Task<DefinitionReply> UnregisterAsync(NodeClient node, string guest, ParseResult parsed) =>
-            DomainRoute.Current is { IsNamed: true }
+        async Task<DefinitionReply> UnregisterAsync(NodeClient node, string guest, ParseResult parsed)
+        {
+            // With --domain, a repetition must not find the guest's other record.
+            var removed = DomainRoute.Current is { IsNamed: true }
                 ? (await node.StepAsync(new(DefinitionAction.Unregister, guest, Direct: true) { Force = parsed.GetValue(force) })).Guest!
                 : await node.UnregisterGuestAsync(guest, parsed.GetValue(force));
+            await (await OtherHostsAsync(node)).WarnOfLeftoversAsync(removed);
+            return removed;
+        }
     }
 
     public static Command Start() => Verb(
         "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
-        (node, guest, _) => node.StartGuestAsync(guest), guest => $"is running on '{guest.Host}'");
+        StartAsync, guest => $"is running on '{guest.Host}'");
 
     public static async Task ListAsync(NodeClient node, bool asJson)
     {
         var (host, registered, watched) = ((await node.StatusAsync()).Name, await node.DefinitionsAsync(), await node.GuestsAsync());
+        // A guest that was renamed in libvirt is watched under its new name.
+        var unregistered = watched.ExceptBy(registered.Select(guest => LibvirtAddress.Of(guest.Uuid)), guest => guest.Qmp);
         var all = registered.Select(guest => new GuestListEntry(guest.Name, guest.State, guest.Host, guest.Revision))
-            .UnionBy(watched.Select(guest => new GuestListEntry(guest.Name, guest.State, host, null)), guest => guest.Name).ToList();
+            .UnionBy(unregistered.Select(guest => new GuestListEntry(guest.Name, guest.State, host, null)), guest => guest.Name).ToList();
         if (asJson)
         {
             Output.WriteJson(all);
@@ -84,6 +98,14 @@ static class DefinitionVerbs
         {
             Warn($"only this host has the guest's definition until 'spm guest register' succeeds: {failed.Message}");
         }
+    }
+
+    static async Task<OtherDefinitions> OtherHostsAsync(NodeClient node) =>
+        new(CommandContext.Create(), node.Address, (await node.StatusAsync()).Name);
+
+    static async Task<DefinitionReply> StartAsync(NodeClient node, string guest, ParseResult parsed)
+    {
+        return await node.StartGuestAsync(guest);
     }
 
     static Command Verb(

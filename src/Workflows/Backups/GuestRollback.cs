@@ -10,8 +10,9 @@ namespace OvirtSpm.Workflows.Backups;
 /// </remarks>
 sealed class GuestRollback(WorkflowContext context, GuestSource source)
 {
-    readonly GuestArchive archive = source.Archive;
-    readonly string uuid = $"{source.Archive.Definition.Uuid}", name = source.Archive.Definition.Name;
+    readonly string uuid = $"{source.Archive.Definition.Uuid}";
+    GuestArchive archive = source.Archive;
+    string name = source.Archive.Definition.Name;
     List<RestoreTarget> domains = [];
     string? key;
 
@@ -28,8 +29,9 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         if (guest.Name != name)
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' was named '{name}' in that backup. Give it that name again first, or restore a "
-                + "copy with --name.");
+            context.Note($"guest '{guest.Name}' was named '{name}' in that backup, and keeps its present name");
+            name = guest.Name;
+            archive = archive with { Definition = PortableXml.Edit(archive.Definition, copy => copy.Root.SetElementValue("name", name)) };
         }
         await source.VerifyAsync();
         List<string> kept = [];

@@ -1,0 +1,50 @@
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.Hosts;
+
+/// <summary>Asks the other hosts about their definitions of a guest, so that a leftover is found before a failover meets it.</summary>
+/// <param name="url">A node of any shared domain.</param>
+/// <param name="here">The host on which the guest was just registered or unregistered.</param>
+sealed class OtherDefinitions(WorkflowContext context, string url, string here)
+{
+    /// <summary>Warns of each host whose libvirt has something else with the name or the UUID of a registered guest.</summary>
+    public Task WarnOfClashesAsync(DefinitionReply guest) => WarnAsync(guest, async node =>
+    {
+        var reply = await node.StepAsync(new(DefinitionAction.Find, $"{guest.Uuid}"));
+        return [.. (reply.Guest?.Warnings ?? []).Select(clash => $"the guest cannot be started: {clash}")];
+    });
+
+    /// <summary>Warns of each host that still has the definition of a guest that is not registered any more.</summary>
+    public Task WarnOfLeftoversAsync(DefinitionReply guest) => WarnAsync(guest, async node =>
+    {
+        var users = (await node.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+        if (!users.Any(user => user.Uuid == guest.Uuid && user is { Libvirt: not null, IsRegistered: false }))
+        {
+            return [];
+        }
+        return [$"libvirt still has a definition of the guest, which would block another guest of that name. Remove it there with "
+            + $"'virsh undefine {guest.Uuid} --keep-nvram --keep-tpm'"];
+    });
+
+    async Task WarnAsync(DefinitionReply guest, Func<NodeClient, Task<IReadOnlyList<string>>> ask)
+    {
+        void WarnOfSilence(string host, Refusal failed) =>
+            context.Warn($"it is unknown whether {host} has a leftover definition of guest '{guest.Name}': {failed.Message}");
+
+        try
+        {
+            await using var node = context.Connect(url);
+            var others = (await node.HostsAsync()).Where(host => PoolHosts.MayAnswer(host) && host.Name != here);
+            var answers = await Task.WhenAll(others.Select(async host => (host.Name, Warnings: await PoolHosts.CollectAsync(
+                context.Connect, url, [host.Name], ask, (silent, failed) => WarnOfSilence($"'{silent}'", failed)))));
+            foreach (var (host, warnings) in answers)
+            {
+                warnings.ForEach(warning => context.Warn($"on '{host}', {warning}"));
+            }
+        }
+        catch (Refusal failed)
+        {
+            WarnOfSilence("another host", failed);
+        }
+    }
+}

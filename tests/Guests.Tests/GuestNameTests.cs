@@ -1,0 +1,84 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Tests.Model;
+using static OvirtSpm.Guests.Tests.Model.GuestSite;
+
+namespace OvirtSpm.Guests.Tests;
+
+/// <summary>A registered guest that has run on both hosts is renamed or retired on the second one.</summary>
+public sealed class GuestNameTests : IDisposable
+{
+    readonly GuestSite site = new();
+
+    public GuestNameTests()
+    {
+        A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("", Disks[0]))));
+        site.Step(A, DefinitionAction.Register);
+        site.Start(A);
+        ScriptedLibvirt.Write(FilesOf(A)[1], "keys");
+        site.Stop(A);
+        site.Start(B);
+        site.Stop(B);
+    }
+
+    GuestHost A => site.World.Spm;
+
+    GuestHost B => site.World.Source;
+
+    public void Dispose() => site.Dispose();
+
+    [Fact]
+    public void Registering_completes_a_rename_with_the_firmware_state_and_the_other_host_reports_its_leftover()
+    {
+        RenameOnB("shop");
+        Assert.Contains("'spm guest register shop'", Assert.Single(WarningsOf(B)));
+        Assert.Contains("'spm guest register shop'", site.Step(B, DefinitionAction.Export).Warnings![^1]);
+
+        var renamed = site.Step(B, new(DefinitionAction.Register, "shop")).Guest!;
+
+        Assert.Equal(("shop", Uuid), (renamed.Name, $"{renamed.Uuid}"));
+        Assert.Null(site.Step(B, DefinitionAction.Find).Guest);
+        Assert.Contains("keys"u8.ToArray(), FirmwareState.Of(site.Stored()!).Files.Values);
+        Assert.Empty(WarningsOf(B));
+        Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(WarningsOf(A)));
+    }
+
+    [Fact]
+    public void The_leftover_of_a_former_name_does_not_rename_the_guest_back()
+    {
+        RenameOnB("shop");
+        site.Step(B, new(DefinitionAction.Register, "shop"));
+
+        Assert.Contains("virsh undefine", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register)).Message);
+
+        Assert.Equal("shop", DomainXml.Parse(site.Stored()!.Xml).Name);
+    }
+
+    [Fact]
+    public void The_leftover_of_a_retired_guest_is_reported_until_it_is_undefined()
+    {
+        site.Unregister(B);
+        B.Libvirt.Undefine("vm");
+        B.Libvirt.Define(site.Render(B, DomainXml.Parse(Xml("", Disks[1]).Replace(Uuid, $"{Guid.NewGuid()}", StringComparison.Ordinal))));
+        site.Step(B, DefinitionAction.Register);
+
+        Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(site.Step(A, DefinitionAction.Find).Guest!.Warnings!));
+        Assert.StartsWith("guest 'vm' cannot be started on this host", Assert.Single(WarningsOf(A)));
+
+        A.Libvirt.Undefine("vm");
+        Assert.Empty(WarningsOf(A));
+    }
+
+    void RenameOnB(string name)
+    {
+        var renamed = PortableXml.Edit(DefinedOn(B)!, copy => copy.Root.SetElementValue("name", name));
+        B.Libvirt.Undefine("vm");
+        B.Libvirt.Define(renamed);
+    }
+
+    List<string> WarningsOf(GuestHost host)
+    {
+        site.Wait(35);
+        return site.World.Await(host.CallAsync(node => Task.FromResult(node.GuestOperations!.Warnings.Select(one => one.Text).ToList())));
+    }
+}
