@@ -13,6 +13,9 @@ public sealed record DefinitionReply(
 {
     public const string Running = "running", Stopped = "stopped", Interrupted = "interrupted", Moving = "moving", Damaged = "damaged";
 
+    /// <summary>Whether libvirt starts it at the boot of <see cref="Host"/>. Null if that is unknown.</summary>
+    public bool? Autostart { get; init; }
+
     /// <summary>What the user should know about the request's result.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 

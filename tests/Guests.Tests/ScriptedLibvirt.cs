@@ -60,7 +60,20 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         return world.StepAsync("libvirt undefines a domain");
     }
 
-    public Task StartAsync(Guid guest) => throw new NotSupportedException("A test starts a guest through GuestSite, which calls the hook.");
+    /// <summary>Calls the hook for a domain that libvirt is asked to start.</summary>
+    public Func<DomainXml, Task> Hook { get; set; } = _ => Task.CompletedTask;
+
+    public async Task StartAsync(Guid guest)
+    {
+        await Hook(Find($"{guest}"));
+        Run(Find($"{guest}"));
+    }
+
+    public Task EnableAutostartAsync(Guid guest)
+    {
+        Write($"{root}/etc/libvirt/qemu/autostart/{Find($"{guest}").Name}.xml", "");
+        return Task.CompletedTask;
+    }
 
     public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content) =>
         ChangeAsync(guest, part, domain => MetadataEntries.Set(domain, entry, content));

@@ -40,7 +40,10 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
             _ => Record.IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped,
         },
         Record?.Host, Record?.Revision,
-        Record is null ? [] : [.. PortableXml.WritableReferences(DomainXml.Parse(Record.Xml)).Select(disk => $"{disk.Id}")]);
+        Record is null ? [] : [.. PortableXml.WritableReferences(DomainXml.Parse(Record.Xml)).Select(disk => $"{disk.Id}")])
+    {
+        Autostart = Record?.Autostart,
+    };
 }
 
 /// <summary>The guest volumes of this domain.</summary>

@@ -63,7 +63,12 @@ sealed class GuestDefinitions : IGuestDefinitions
             if (!folder.HasProcess(defined.Name))
             {
                 await host.Libvirt.StartAsync(defined.Uuid);
-                defined = runs.NotesOf(defined.Uuid).AddTo(defined);
+                var notes = runs.NotesOf(defined.Uuid);
+                if (await new AutostartFlag(folder).FollowAsync(defined, host.Membership.Identity.Name) is { } warning)
+                {
+                    notes.Warnings.Add(warning);
+                }
+                defined = notes.AddTo(defined);
             }
         }
         catch (Refusal) when (RefusedStart.Find(defined.Uuid, began) is { } refusal)
@@ -71,7 +76,10 @@ sealed class GuestDefinitions : IGuestDefinitions
             throw Refusal.Conflict($"guest '{defined.Name}' was not started: {refusal.Error}")
                 .Because(refusal.Reason == AttachRequest.HostSilent ? refusal.Reason : null);
         }
-        return defined with { State = DefinitionReply.Running, Host = host.Membership.Identity.Name };
+        return defined with
+        {
+            State = DefinitionReply.Running, Host = host.Membership.Identity.Name, Autostart = folder.HasAutostart(defined.Name),
+        };
     }
 
     /// <summary>H6: saves the state of a guest whose QEMU has exited. Call this before its disks are released. It never fails.</summary>

@@ -56,6 +56,8 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
         }
     }
 
+    public bool HasAutostart(string name) => File.Exists($"{Root}/etc/libvirt/qemu/autostart/{name}.xml");
+
     public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
 
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>

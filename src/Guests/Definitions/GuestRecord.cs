@@ -36,6 +36,9 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>H10: the ids of the open run's writable disks. Earlier releases drop them and the origins when they write.</summary>
     public IReadOnlyList<Guid>? RunDisks { get; init; }
 
+    /// <summary>libvirt's autostart flag on the host of the last run. Null if an earlier release has written the record since.</summary>
+    public bool? Autostart { get; init; }
+
     /// <summary>The record is being copied to another domain or rolled back, so it must not change or start a guest.</summary>
     public bool IsMoving { get; init; }
 

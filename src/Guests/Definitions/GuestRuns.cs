@@ -61,7 +61,10 @@ sealed class GuestRuns(
                     + $"stored {FirmwareState.Title(part)}. Undo that edit, or confirm it with 'spm guest register {now.Word}'.");
             }
             WarnOfOpenRun(now, files, notes);
-            return exchange.Run().Record with { Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached };
+            return exchange.Run().Record with
+            {
+                Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Autostart = folder.HasAutostart(now.Name),
+            };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes);
         return guest;
@@ -106,6 +109,7 @@ sealed class GuestRuns(
             return !isNew && !adopts ? record : record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = adopts, RunDisks = adopts ? RunDisks.Of(running ?? portable) : null,
+                Autostart = folder.HasAutostart(now.Name),
             };
         });
         if (adopts || isNew)
@@ -239,7 +243,9 @@ sealed class GuestRuns(
             Write(guest.Uuid, run = run with { Phase = RunPhase.Running, HasState = true });
         }
         var state = run.HasState ? ChangedState(guest, run) : null;
-        if (guest.Record?.Run != run.Id || state is not null || guest.Record is not { IsRunning: true } || guest.Record.Host != Self)
+        var isCurrent = guest.Record is { IsRunning: true } record && record.Run == run.Id && record.Host == Self
+            && (record.Autostart ?? false) == folder.HasAutostart(guest.Name);
+        if (!isCurrent || state is not null)
         {
             guest = await SaveAsync(guest, run, state);
         }
@@ -319,6 +325,7 @@ sealed class GuestRuns(
             return !isAllowed ? null : now.Valid with
             {
                 Host = Self, IsRunning = isRunning, RunDisks = isRunning ? now.Valid.RunDisks : null,
+                Autostart = folder.HasAutostart(now.Name),
                 Firmware = next.Checksum == stored.Checksum ? now.Valid.Firmware : next.Compress(),
             };
         });

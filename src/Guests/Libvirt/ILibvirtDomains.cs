@@ -43,6 +43,8 @@ interface ILibvirtDomains
 
     Task StartAsync(Guid guest);
 
+    Task EnableAutostartAsync(Guid guest);
+
     /// <param name="content">The entry's text or attributes. Null removes it.</param>
     Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content);
 

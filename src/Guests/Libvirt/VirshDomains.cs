@@ -36,6 +36,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task StartAsync(Guid guest) => Virsh.RunAsync("start", $"{guest}");
 
+    public Task EnableAutostartAsync(Guid guest) => Virsh.RunAsync("autostart", $"{guest}");
+
     public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content)
     {
         string[] change = content is null ? ["--remove"] : ["--key", "spm", $"--set={new XElement(entry.LocalName, content)}"];

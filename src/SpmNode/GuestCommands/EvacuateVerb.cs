@@ -30,7 +30,12 @@ static class EvacuateVerb
             }.RunAsync(parsed.GetValue(host)!.Trim(), parsed.GetValue(to)!.Trim());
             var moved = result.Guests.Count(guest => guest.Error is null);
             Output.Print(asJson, result.Guests, PlainText.Line($"{moved} of {result.Guests.Count} guests moved to '{result.Target}'"));
-            return result.Failure is { } failure ? Failures.Report(failure.Message, $"{failure.Code}") : 0;
+            var code = result.Failure is { } failure ? Failures.Report(failure.Message, $"{failure.Code}") : 0;
+            if (result.WayBack is { } wayBack)
+            {
+                CommandContext.Note(wayBack);
+            }
+            return code;
         });
         return command.In(DomainScope.Deferred);
     }

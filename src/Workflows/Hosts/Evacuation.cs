@@ -6,7 +6,11 @@ namespace OvirtSpm.Workflows.Hosts;
 sealed record EvacuatedGuest(string Guest, string Result, string? Error = null);
 
 /// <param name="Failure">Why the host is not known to be free of guests; null if it is.</param>
-sealed record EvacuationResult(string Target, IReadOnlyList<EvacuatedGuest> Guests, Refusal? Failure);
+sealed record EvacuationResult(string Target, IReadOnlyList<EvacuatedGuest> Guests, Refusal? Failure)
+{
+    /// <summary>How to return the host to service; null if it did not enter maintenance mode.</summary>
+    public string? WayBack { get; init; }
+}
 
 /// <summary>Moves a host's guests to another host, one at a time. It keeps no state, and can be repeated.</summary>
 /// <remarks>It only requests migrations and starts. R10, R11 and F2 keep a guest from running twice.</remarks>
@@ -21,6 +25,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     readonly List<(string Node, DefinitionReply Guest)> registered = [];
     readonly long began = context.Clock.GetTimestamp();
     string source = "", target = "";
+    bool isInMaintenance;
 
     /// <summary>The host that runs the command, if <c>nodes</c> are its own.</summary>
     string? here;
@@ -72,8 +77,14 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             AddGuestsWithoutNode(await listing);
             await (await listing is null ? FindActiveDisksAsync() : Task.CompletedTask);
         }
-        return new(target, outcomes, DescribeFailure(isAlive: listing is { IsCompletedSuccessfully: true, Result: not null }));
+        var isAlive = listing is { IsCompletedSuccessfully: true, Result: not null };
+        return new(target, outcomes, await DescribeFailureAsync(isAlive))
+        {
+            WayBack = isInMaintenance ? $"'{source}' is in maintenance mode. {WayBackFor(source)}" : null,
+        };
     }
+
+    static string WayBackFor(string host) => $"To return it to service, run: spm host maintenance {Shell.Word(host)} off";
 
     static bool IsOfLibvirt(GuestReply guest) => LibvirtAddress.DomainOf(guest.Qmp) is not null;
 
@@ -84,9 +95,13 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         HostReply Find(string name) => hosts.Where(one => one.Name == name || $"{one.HostId}" == name).MaxBy(one => one.State == "live")
             ?? throw Refusal.NotFound($"the pool has no host '{name}'. 'spm host list' shows its hosts.");
         (source, target) = (Find(host).Name, Find(to).Name);
-        if (source == target || Find(to).Maintenance)
+        if (source == target)
         {
-            throw Refusal.Invalid($"'{target}' is {(source == target ? "the host to evacuate" : "in maintenance")}. Choose another --to.");
+            throw Refusal.Invalid($"'{target}' is the host to evacuate. Choose another --to.");
+        }
+        if (Find(to).Maintenance)
+        {
+            throw Refusal.Invalid($"'{target}' is in maintenance, so it receives no guests. {WayBackFor(target)}");
         }
         if (node.Address.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal) || ThisHost.IsHere(node.Address))
         {
@@ -108,6 +123,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         try
         {
             await node.SetPreferencesAsync(source, new HostWishesRequest(null, Maintenance: true));
+            isInMaintenance = true;
             await node.OnAsync(source);
             watched.AddRange(await node.GuestsAsync());
         }
@@ -234,17 +250,24 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     /// <summary>libvirt is silent if its host is off, but also if the user cannot log in there. Fencing releases the disks.</summary>
     async Task FindActiveDisksAsync()
     {
+        foreach (var disk in await ActiveDisksAsync())
+        {
+            Add(new(disk, "left", $"this disk is active on '{source}', so its guest may still run."));
+        }
+    }
+
+    async Task<List<string>> ActiveDisksAsync()
+    {
+        List<string> disks = [];
         foreach (var url in nodes)
         {
             await using var node = context.Connect(url, ReplyTimeout);
-            foreach (var volume in await node.AskAsync(ListVolumesRequest.WithoutSizes))
-            {
-                if (ActiveHost.Of(volume).Any(host => host.Name == source && host.Use == ActiveHost.Write))
-                {
-                    Add(new(volume.Alias ?? volume.Volume, "left", $"this disk is active on '{source}', so its guest may still run."));
-                }
-            }
+            var volumes = await node.AskAsync(ListVolumesRequest.WithoutSizes);
+            disks.AddRange(volumes.Where(IsWrittenBySource).Select(volume => volume.Alias ?? volume.Volume));
         }
+        return disks;
+
+        bool IsWrittenBySource(VolumeReply one) => ActiveHost.Of(one).Any(host => host.Name == source && host.Use == ActiveHost.Write);
     }
 
     /// <returns>Null if the source's libvirt does not respond.</returns>
@@ -280,14 +303,14 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         Report(outcome);
     }
 
-    Refusal? DescribeFailure(bool isAlive)
+    async Task<Refusal?> DescribeFailureAsync(bool isAlive)
     {
         var left = outcomes.Where(one => one.Error is not null).Select(one => one.Guest).ToList();
         if (left is [])
         {
             return null;
         }
-        var advice = isAlive
+        var advice = isAlive || await ActiveDisksAsync() is []
             ? "Fix the causes"
             : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'";
         return Refusal.Conflict($"not moved from '{source}': {string.Join(", ", left)}. {advice}, and repeat the command.");

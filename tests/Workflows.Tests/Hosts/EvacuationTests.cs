@@ -16,6 +16,7 @@ public sealed class EvacuationTests
         Assert.Equal(["migrated", "migrated", "migrated"], result.Guests.Select(guest => guest.Result));
         Assert.Equal([new("web", true, true), new("db", true), new Guest("temporary")], pool.Libvirt.On("host2"));
         Assert.True(pool.Node.Hosts.IsInMaintenance);
+        Assert.EndsWith("spm host maintenance host1 off", result.WayBack, StringComparison.Ordinal);
     }
 
     [Fact]

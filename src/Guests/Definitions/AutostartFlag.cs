@@ -1,0 +1,35 @@
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>Carries libvirt's autostart flag, which no definition has, to the host that restarts a guest after a failure.</summary>
+sealed class AutostartFlag(GuestFolder folder)
+{
+    /// <param name="before">The guest as the pool had it before this host started it.</param>
+    /// <returns>A warning if the flag may have stayed behind.</returns>
+    public async Task<string?> FollowAsync(DefinitionReply before, string self)
+    {
+        if (before.Host is null || before.Host == self || before.Autostart == false || folder.HasAutostart(before.Name))
+        {
+            return null;
+        }
+        var advice = $"To start it at boot, run 'virsh autostart {Shell.Word(before.Name)}' on '{self}'";
+        var wasInterrupted = before.State == DefinitionReply.Running;
+        if (before.Autostart is null)
+        {
+            return wasInterrupted ? $"it is unknown whether guest '{before.Name}' had autostart on '{before.Host}'. {advice}" : null;
+        }
+        if (!wasInterrupted)
+        {
+            // That host may be well, and two hosts would then compete for the guest at boot.
+            return $"the autostart flag of guest '{before.Name}' stays on '{before.Host}'. {advice}, and add --disable on '{before.Host}'";
+        }
+        try
+        {
+            await folder.Libvirt.EnableAutostartAsync(before.Uuid);
+            return null;
+        }
+        catch (Refusal failed)
+        {
+            return $"guest '{before.Name}' has lost its autostart flag. {advice}: {failed.Message}";
+        }
+    }
+}
