@@ -152,6 +152,9 @@ public sealed record GuestUserReply(string Name, Guid Uuid, IReadOnlyList<UsedDi
 
     /// <summary><c>defined</c>, <c>running</c> or <c>saved</c>; null if this host's libvirt does not have the guest.</summary>
     public string? Libvirt { get; init; }
+
+    /// <inheritdoc cref="DefinedGuestReply.HasGenerationId"/>
+    public bool? HasGenerationId { get; init; }
 }
 
 /// <param name="Volume">The volume that the guest opens; null if it is not in this domain.</param>

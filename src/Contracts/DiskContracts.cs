@@ -38,6 +38,9 @@ public sealed record DefinedGuestReply(string Guest, string Host)
 
     /// <summary>The UUIDs of the disk's snapshots that the guest has as drives of their own; null for none.</summary>
     public IReadOnlyList<string>? Snapshots { get; init; }
+
+    /// <summary>Set if the guest has a VM generation id, which should change when one of its disks goes back in time.</summary>
+    public bool? HasGenerationId { get; init; }
 }
 
 /// <summary>An operation that any node accepts, whether the disks are in use or not.</summary>

@@ -57,6 +57,10 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         void Add(DomainXml domain, Func<GuestUserReply, GuestUserReply> change)
         {
             var user = users.GetValueOrDefault(domain.Uuid) ?? new GuestUserReply(domain.Name, domain.Uuid, []);
+            if (domain.Root.Element("genid") is not null)
+            {
+                user = user with { HasGenerationId = true };
+            }
             users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, map))] });
         }
 

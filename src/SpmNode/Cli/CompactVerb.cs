@@ -18,6 +18,7 @@ static class CompactVerb
         {
             var request = new CompactDiskRequest(LiveOptions.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
             await using var node = CommonOptions.NodeAt(parsed, url);
+            await CommandContext.CheckGuestsAsync(node.Address, request.Disk);
             var done = await DiskOutput.RunAsync("compacting", parsed.GetValue(json), node, request, stop, inNode);
             var after = RunningGuest.ResultOf(done);
             Output.Print(parsed.GetValue(json), after, PlainText.Line($"compacted '{after.Alias ?? after.Volume}' from "

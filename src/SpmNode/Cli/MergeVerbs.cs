@@ -17,8 +17,11 @@ static class MergeVerbs
         Description = "with a running guest: merge the lower volume into the upper one instead; also works from a template, which is kept",
     };
 
-    public static Task<VolumeReply> RunAsync(
-        IStoragePool pool, ParseResult parsed, VolumeChange change, bool asJson, CancellationToken stop) =>
-        CommandContext.RunAsync("merging", asJson, stop, context =>
+    public static async Task<VolumeReply> RunAsync(
+        IStoragePool pool, ParseResult parsed, VolumeChange change, bool asJson, CancellationToken stop)
+    {
+        await CommandContext.CheckGuestsAsync((pool as NodeClient)?.Address, change.Volume);
+        return await CommandContext.RunAsync("merging", asJson, stop, context =>
             new VolumeMerge(context, pool).RunAsync(change, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed)));
+    }
 }

@@ -137,6 +137,12 @@ static class SnapshotVerbs
             var (volume, name) = Named(parsed);
             var found = await call.AskAsync(new ListSnapshotsRequest(volume));
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
+            if (call.Target.Url is { } url && newer.Count < found.Snapshots.Count)
+            {
+                // The question below covers these warnings too.
+                var context = CommandContext.Create() with { Confirm = () => true };
+                await new StoppedGuestCheck(context, url).BeforeChangeAsync(found.Volume, goesBackInTime: true);
+            }
             if (!parsed.GetValue(yes))
             {
                 await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound(
@@ -161,6 +167,7 @@ static class SnapshotVerbs
         {
             var (volume, name) = Named(parsed);
             var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed)) { Disk = volume };
+            await CommandContext.CheckGuestsAsync(call.Target.Url, volume);
             await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
         }).In(ScopeOf);
     }

@@ -136,6 +136,7 @@ static class VolumeVerbs
         {
             var (volume, bytes) = await ResolveSizeAsync(pool, parsed, size, now => now.VirtualSizeBytes);
             var expected = parsed.GetValue(generation);
+            await CommandContext.CheckGuestsAsync((pool as NodeClient)?.Address, volume);
             var changed = RunningGuest.ResultOf(await CommandContext.RunAsync("resize", parsed.GetValue(json), stop, context =>
                 new DiskRunner(context, pool).ChangeAsync(volume, null, new GuestWork.Resize(bytes, expected),
                     () => new VolumeChange.Resize(bytes) { ExpectedGeneration = expected })));

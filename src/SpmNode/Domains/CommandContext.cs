@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.SpmNode.Settings;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Domains;
 
@@ -22,6 +23,7 @@ static class CommandContext
         Doubles = Doubles,
         Stop = stop,
         HasHungUp = () => HasHungUp,
+        Confirm = () => Console.IsInputRedirected || Console.IsErrorRedirected || Output.Confirm(),
         ShowBar = (label, act) => TerminalProgress.RunAsync(label, asJson, async bar =>
         {
             await act(bar);
@@ -34,6 +36,11 @@ static class CommandContext
     /// <summary>Runs an operation under one progress bar.</summary>
     public static Task<T> RunAsync<T>(string label, bool asJson, CancellationToken stop, Func<WorkflowContext, Task<T>> act) =>
         TerminalProgress.RunAsync(label, asJson, bar => act(Create(asJson, stop) with { Progress = Print(bar, asJson), ShowBar = null }));
+
+    /// <inheritdoc cref="StoppedGuestCheck.BeforeChangeAsync"/>
+    /// <param name="url">Null for a command without a node, which knows no guests.</param>
+    public static Task CheckGuestsAsync(string? url, string disk) =>
+        url is null ? Task.CompletedTask : new StoppedGuestCheck(Create(), url).BeforeChangeAsync(disk);
 
     /// <summary>Adds the host's domain to the context of a command that was not routed, because the host has only one.</summary>
     public static WorkflowContext WithHostDomains(this WorkflowContext context) =>

@@ -4,6 +4,7 @@ using System.Xml;
 using System.Xml.Linq;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -105,7 +106,29 @@ static class DefinitionVerbs
 
     static async Task<DefinitionReply> StartAsync(NodeClient node, string guest, ParseResult parsed)
     {
+        if (await TryFindAsync(node, guest) is { } found)
+        {
+            var here = (await node.StatusAsync()).Name;
+            // Only the domain that has the guest's first disk finds anything.
+            foreach (var url in DomainRoute.Current?.All.Select(domain => domain.Url) ?? [node.Address])
+            {
+                await new StoppedGuestCheck(CommandContext.Create(), url).BeforeStartAsync(found, here);
+            }
+        }
         return await node.StartGuestAsync(guest);
+    }
+
+    static async Task<DefinitionReply?> TryFindAsync(NodeClient node, string guest)
+    {
+        try
+        {
+            return (await node.StepAsync(new(DefinitionAction.Find, guest))).Guest;
+        }
+        catch (Refusal)
+        {
+            // The start reports the cause.
+            return null;
+        }
     }
 
     static Command Verb(

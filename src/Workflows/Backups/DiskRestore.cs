@@ -1,3 +1,4 @@
+using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -37,6 +38,10 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         {
             context.Warn($"the disk '{alias ?? backup.Alias ?? backup.Image}' was not found, and its domain {backup.Domain} is not "
                 + "attached, so it is restored as without --in-place. If that domain still exists, its disk stays as it is");
+        }
+        if (plan is RestorePlan.Replace { Home.Url: { } url } replace)
+        {
+            await new StoppedGuestCheck(context, url).BeforeChangeAsync(replace.Disk.Volume, goesBackInTime: true);
         }
         return await ExecuteAsync(plan, target);
     }

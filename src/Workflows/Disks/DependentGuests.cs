@@ -31,6 +31,7 @@ static class DependentGuests
                 new DefinedGuestReply(user.Name, user.Libvirt is null ? user.Host ?? self : self)
                 {
                     State = user.Libvirt ?? DefinedGuestReply.Registered,
+                    HasGenerationId = user.HasGenerationId,
                     Snapshots = disk.Snapshots.Select(one => one.Volume).Where(one => user.Disks.Any(used => used.Volume == one))
                         .ToList() is [_, ..] read ? read : null,
                 }),
@@ -106,7 +107,7 @@ static class DependentGuests
     }
 
     /// <param name="condition">What a guest would have to fulfill for the operation to be refused.</param>
-    static async Task<List<DefinedGuestReply>> FindOrWarnAsync(
+    public static async Task<List<DefinedGuestReply>> FindOrWarnAsync(
         WorkflowContext context, string url, string disk, string condition, TimeSpan timeout)
     {
         var (_, (guests, silent), failure) = await DomainQuery.AskOneAsync(context.Connect, url, async node =>
