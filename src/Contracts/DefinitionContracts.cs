@@ -153,6 +153,9 @@ public sealed record GuestUserReply(string Name, Guid Uuid, IReadOnlyList<UsedDi
     /// <summary><c>defined</c>, <c>running</c> or <c>saved</c>; null if this host's libvirt does not have the guest.</summary>
     public string? Libvirt { get; init; }
 
+    /// <summary>The targets of its writable disks that are in no shared domain; null for none.</summary>
+    public IReadOnlyList<string>? LocalDisks { get; init; }
+
     /// <inheritdoc cref="DefinedGuestReply.HasGenerationId"/>
     public bool? HasGenerationId { get; init; }
 }

@@ -61,7 +61,13 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
             {
                 user = user with { HasGenerationId = true };
             }
-            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(sources.UsedBy(domain, map))] });
+            var used = sources.UsedBy(domain, map).ToList();
+            var writable = domain.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] }).Select(disk => disk.Target);
+            if (writable.Except(used.Select(disk => disk.Target)).ToList() is [_, ..] local)
+            {
+                user = user with { LocalDisks = [.. local.Union(user.LocalDisks ?? [])] };
+            }
+            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(used)] });
         }
 
         Dictionary<Guid, DomainXml> registered = [];

@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary>The options of commands that can work on a running guest.</summary>
 static class LiveOptions
 {
-    public static Option<string> Guest() => new("--guest") { Description = "all disks in the pool that this watched guest writes to" };
+    public static Option<string> Guest() => new("--guest") { Description = "all disks in the pool that this guest writes to" };
 
     public static Option<string> Speed() => new("--speed")
     {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -63,7 +64,7 @@ static class SnapshotVerbs
         var done = guest is null
             ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] })
             : await CommandContext.RunAsync("snapshot", call.AsJson, call.Stop, context =>
-                RunningGuest.OnGuestAsync(context, call.Target.Url, work, running => running.FollowAsync(), on));
+                new GuestSnapshot(context, call.Target.Url, on).RunAsync(work));
         if (done.Guest is { AgentFailed: true } failed)
         {
             CommandContext.Note($"warning: guest '{failed.Name}' was not quiesced: {failed.WhyNotFrozen}");

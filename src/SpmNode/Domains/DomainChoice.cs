@@ -1,3 +1,4 @@
+using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;
@@ -49,8 +50,13 @@ sealed class DomainChoice(DomainRoute route)
         if (scope is DomainScope.OfGuest(var guest))
         {
             var answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
-                (await (await node.OnAsync(on)).GuestsAsync()).FirstOrDefault(one => one.Name == guest));
+                (await (await node.OnAsync(on)).GuestsAsync()).FirstOrDefault(one => one.Name == guest)?.Name);
             RefuseSilent(answers, $"guest '{guest}'");
+            if (answers.All(answer => answer.Value is null))
+            {
+                answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
+                    await HasDisksOfAsync(await node.OnAsync(on), guest) ? guest : null);
+            }
             var watching = answers.Where(answer => answer.Value is not null).ToList();
             return watching.Count < 2 ? watching.FirstOrDefault()?.Domain : throw Refusal.Invalid(
                 $"guest '{guest}' has disks in the domains {Names(watching)}. Run the command once for each, with --domain.");
@@ -65,6 +71,20 @@ sealed class DomainChoice(DomainRoute route)
         }
         return scope == DomainScope.NamedForGuest
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
+    }
+
+    static async Task<bool> HasDisksOfAsync(NodeClient node, string guest)
+    {
+        try
+        {
+            var users = (await node.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+            return users.Any(user => user.Name == guest && GuestSnapshot.WritableVolumesOf(user).Any());
+        }
+        catch (Refusal)
+        {
+            // Local storage and earlier releases know only running guests, and only an admin may list the others.
+            return false;
+        }
     }
 
     /// <param name="acceptsReplicas">Whether to accept a template that exists in several domains under one UUID.</param>
