@@ -71,7 +71,8 @@ public abstract record GuestWork
 /// <param name="Frozen">The guest's file systems were frozen when the snapshot or backup was taken.</param>
 /// <param name="Remark">A note for the user about the result.</param>
 public sealed record GuestProgress(
-    string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null, IReadOnlyList<BackupExport>? Exports = null, string? Remark = null)
+    string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null,
+    IReadOnlyList<BackupExport>? Exports = null, string? Remark = null)
 {
     /// <summary>Why the guest's file systems were not frozen. Null from nodes before version 1.3.0.</summary>
     public string? WhyNotFrozen { get; init; }

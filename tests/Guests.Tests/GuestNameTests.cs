@@ -74,6 +74,7 @@ public sealed class GuestNameTests : IDisposable
         var renamed = PortableXml.Edit(DefinedOn(B)!, copy => copy.Root.SetElementValue("name", name));
         B.Libvirt.Undefine("vm");
         B.Libvirt.Define(renamed);
+        site.MoveRecordToFirstHalf();
     }
 
     List<string> WarningsOf(GuestHost host)

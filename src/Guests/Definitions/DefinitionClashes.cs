@@ -11,8 +11,8 @@ sealed class DefinitionClashes(GuestFolder folder)
     /// <summary>Whether a definition is the current one of this guest, after <c>virsh domrename</c>.</summary>
     public static bool IsRename(DomainXml local, RegisteredGuest guest) => IsRename(EntryOf(local), guest);
 
-    public static string LeftoverAdvice(Guid leftover) =>
-        $"If this host's definition is left from an earlier guest or name, run 'virsh undefine {leftover} --keep-nvram --keep-tpm' there";
+    public static string LeftoverAdvice(Guid uuid) =>
+        $"If this host's definition is left from an earlier guest or name, run 'virsh undefine {uuid} --keep-nvram --keep-tpm' there";
 
     /// <returns>What keeps this host from defining the guest, with the remedy; null if nothing does.</returns>
     public string? Describe(RegisteredGuest guest)

@@ -80,7 +80,7 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
     static DomainDisk? CdromAt(DomainXml? domain, string target) =>
         domain?.Disks.FirstOrDefault(drive => drive.IsCdrom && drive.Target == target);
 
-    /// <summary>An existing drive keeps its device type and its bus. Only a disk in a stored definition can change its access mode.</summary>
+    /// <summary>An existing drive keeps its type and bus. Only a disk in a stored definition can change its access mode.</summary>
     static void RefuseOtherKind(PlugDiskRequest request, string domain, DomainDisk drive, bool isTransient)
     {
         var changesType = request.Cdrom && !drive.IsCdrom;

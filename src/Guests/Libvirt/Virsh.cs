@@ -21,7 +21,7 @@ static class Virsh
         }
         catch (OperationCanceledException)
         {
-            throw Refusal.Unavailable($"libvirt did not answer 'virsh {words[0]}' within {QueryLimit.TotalSeconds:0} s.");
+            throw Refusal.Unavailable($"libvirt did not answer a query within {QueryLimit.TotalSeconds:0} s.");
         }
     }
 

@@ -1,7 +1,7 @@
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Freezes a guest's file systems around a point-in-time operation, and thaws them even if it fails.</summary>
-/// <remarks>Software inside the guest must not hold up a task, so each wait has a limit. <see cref="OwedThaws"/> does what is left.</remarks>
+/// <remarks>A guest's software must not hold up a task, so each wait has a limit. <see cref="OwedThaws"/> does the rest.</remarks>
 sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
 {
     /// <summary>Windows can need tens of seconds to quiesce its applications.</summary>

@@ -134,7 +134,7 @@ sealed class VirshControl(Guid domain, LiveHost host, GuestTask? work) : IGuestC
         {
             return await call;
         }
-        work.Waits($"libvirt has not completed 'virsh {verb}' yet.");
+        work.Waits($"libvirt has not completed its {verb} call yet.");
         try
         {
             return await call;

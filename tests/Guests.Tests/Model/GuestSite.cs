@@ -185,13 +185,26 @@ sealed class GuestSite : IDisposable
             volume = domain.Devices.Table(view.Group, view.Group.Find(found.Name)!);
             return GuestRecord.ReadAsync(volume).Result;
         }
-        // The test's imager wipes only the first block of a volume, so the next one would inherit the second half.
+        ClearSecondHalf();
+        volume = null;
+        return null;
+    }
+
+    /// <summary>Prepares a request that deletes the guest volume and creates another.</summary>
+    public void MoveRecordToFirstHalf()
+    {
+        var record = Stored()!;
+        (record with { Sequence = record.Sequence + record.Sequence % 2 }).WriteAsync(volume!).Wait();
+        ClearSecondHalf();
+    }
+
+    /// <summary>The test's imager wipes only the first block of a volume, so the next one would inherit the second half.</summary>
+    void ClearSecondHalf()
+    {
         if (volume?.FirstPiece(GuestRecord.HalfBytes, 512) is { } sector)
         {
             sector.Device.WriteAsync(sector.DeviceOffsetBytes, new byte[512]).AsTask().Wait();
         }
-        volume = null;
-        return null;
     }
 
     /// <summary>A node that has restarted must do this again.</summary>

@@ -65,6 +65,7 @@ sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
             install="virt-install --name vm --memory 32 --osinfo generic --virt-type qemu --machine pc --import --noautoconsole
                 --nonetworks --graphics none --controller usb,model=none --serial file,path=/run/guest/serial
                 --xml ./devices/serial/source/@append=on
+                --channel unix,target.type=virtio,target.name=org.qemu.guest_agent.0 --disk device=cdrom,bus=ide
                 --disk {folder}/boot,bus=virtio,target=vda,readonly=on,boot.order=1"
             {(kind == "file" ? "$install --disk $(spm volume info db --print virt-install),bus=virtio,boot.order=2" : """
                 $install --print-xml | virsh define /dev/stdin

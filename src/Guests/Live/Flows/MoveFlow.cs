@@ -63,7 +63,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                 new DiskLayer(volume.Uuid, at.Path, at.IsDevice, volume.Slot!.Format == VolumeFormat.Raw, true)
                     { IsFile = at.IsFile, CapacityBytes = volume.Slot.CapacityBytes }),
         ];
-        await (await guest.ControlAsync(Work)).MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
+        var control = await guest.ControlAsync(Work);
+        await control.MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
     }
 
     public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
