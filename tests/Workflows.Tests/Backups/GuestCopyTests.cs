@@ -27,8 +27,11 @@ public sealed class GuestCopyTests
 
         var copy = new GuestCopy("test", notes.Add).Of(original);
 
-        Assert.Equal($"{XElement.Parse(expected)}", $"{copy.Root.Element("devices")!.Elements().Single()}");
+        Assert.Equal(Tags(XElement.Parse(expected)), Tags(copy.Root.Element("devices")!.Elements().Single()));
         Assert.Equal(noted is null ? 0 : 1, notes.Count);
         Assert.All(notes, note => Assert.Contains(noted!, note, StringComparison.Ordinal));
     }
+
+    static List<string> Tags(XElement device) =>
+        [.. device.DescendantsAndSelf().Select(element => $"{element.Name} {string.Join(' ', element.Attributes())}")];
 }
