@@ -19,8 +19,13 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements el
     public async Task ReplaceAsync(DomainScan definitions)
     {
         var modified = definitions.Modified;
-        if (modified == examined || definitions.Read() is not [_, ..] domains)
+        if (modified == examined)
         {
+            return;
+        }
+        if (definitions.Read() is not [_, ..] domains)
+        {
+            host.Upgrades.Report(Upgrade.Sources, isPending: false);
             return;
         }
         var map = DiskMap.Of(await host.Volumes.ReadAsync());
