@@ -5,7 +5,8 @@
 #   say, die    a message; a message and the end
 # It gives:
 #   prepare_tools TOOL...  fetches those that are missing, names what could not be had, exports PATH and the variables below;
-#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi, nfs or uml (SPM_UML)
+#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi, nfs, agent or
+#                          uml (SPM_UML); soak:TOOL counts only if `explicit`, which tests/run.sh sets, is not off
 #   prepare_kernel         after it: only that kernel; fails if there is none
 #   export_sanlock         exports SPM_SANLOCK and SPM_SANLOCK_LIB if sanlock is unpacked; fetches nothing
 tools=${state:?is set by ./spm, which sources this file}/tools
@@ -166,6 +167,21 @@ unpack_nfs() {
     [[ -x $temporary/usr/sbin/rpc.nfsd ]] && mv -T "$temporary" "$target"
 }
 
+# The QEMU guest agent, with the libraries that a guest lacks. Its package has a service, so it is only unpacked.
+unpack_agent() {
+    local target=$tools/lab/agent temporary=$tools/agent.$$ packages
+    [[ -x $target/usr/sbin/qemu-ga ]] && return 0
+    rm -rf "$tools"/agent.[0-9]*
+    mkdir -p "$temporary" || return 1
+    packages=$(LC_ALL=C apt-cache depends qemu-guest-agent libglib2.0-0 libudev1 2>/dev/null |
+        awk '$1 == "Depends:" && $2 ~ /^lib(c6|cap|glib|numa|pcre|udev|uring)/ { print $2 }' | sort -u)
+    [[ -n $packages ]] || return 1
+    # shellcheck disable=SC2086 # one word per package
+    (cd "$temporary" && download qemu-guest-agent $packages &&
+        for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -rf ./*.deb usr/share usr/lib/*/gconv) || return 1
+    [[ -x $temporary/usr/sbin/qemu-ga ]] && mv -T "$temporary" "$target"
+}
+
 # User-Mode Linux for the random walk, with modprobe and the server of NFS. Its first process mounts a file system on 'layer'.
 unpack_uml() {
     local target=$tools/uml temporary=$tools/uml.$$ packages
@@ -203,7 +219,9 @@ unpack() {
 # ── both ────────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 prepare_tools() {
-    local missing packages command asked=" $* "
+    local missing packages command asked
+    [[ ${explicit:-off} == off ]] || set -- "${@#soak:}"
+    asked=" $* "
     export PATH=$PATH:/usr/sbin:/sbin
     mkdir -p "$tools" || die "cannot create $tools: make the clone writable."
     exec 6>"$tools/lock"
@@ -231,6 +249,7 @@ prepare_tools() {
             have xz && unpack vmlinux
             [[ $asked == *' iscsi '* ]] && unpack iscsi
             [[ $asked == *' nfs '* ]] && unpack nfs
+            [[ $asked == *' agent '* ]] && unpack agent
         fi
     fi
     exec 6>&-
