@@ -97,6 +97,23 @@ public sealed class PlugTests : IDisposable
     }
 
     [Fact]
+    public void A_machine_without_IDE_gets_no_drive_on_it()
+    {
+        site.CreateDisk("logs");
+
+        Assert.Contains("has no IDE", Assert.Throws<Refusal>(() => site.Attach(new("vm", "logs", Bus: "ide"))).Message);
+    }
+
+    [Fact]
+    public void A_saved_guest_is_said_to_resume_without_its_new_disk()
+    {
+        site.CreateDisk("logs");
+        ScriptedLibvirt.Write($"{site.Libvirt.Root}/var/lib/libvirt/qemu/save/vm.save", $"{site.Defined.Root}");
+
+        Assert.Contains("resumes without this change", Assert.Single(site.Attach("logs").Warnings!));
+    }
+
+    [Fact]
     public void The_first_virtio_disk_beside_others_gets_a_warning_that_names_their_bus()
     {
         site.CreateDisk("logs");

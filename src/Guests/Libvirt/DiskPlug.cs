@@ -38,6 +38,10 @@ sealed class DiskPlug(
         {
             warnings.Add($"domain '{live.Name}' cannot get {drive.Name} while it runs: {obstacle}. Shut it down and start it again");
         }
+        if (!live.IsRunning && !drive.HasDisk && await host.Libvirt.HasManagedSaveAsync(live.Uuid))
+        {
+            warnings.Add($"domain '{live.Name}' is saved, and resumes without this change. Start it, shut it down and start it again");
+        }
         if (stored is not null)
         {
             var element = drive.Defined is null ? fresh : DiskElements.Renewed(drive.Defined, fresh);

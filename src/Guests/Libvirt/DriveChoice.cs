@@ -21,7 +21,7 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
     public static DriveChoice For(
         PlugDiskRequest request, DomainXml live, DomainXml? stored, VolumeInfo top, DiskMap map, DomainDisks poolDisks)
     {
-        RequireKnownBus(request);
+        RequireUsableBus(request, live);
         DomainDisk? WithDisk(DomainXml domain) => poolDisks.Find(domain, top, map)?.Xml ?? FromBeforeMove(domain, top, map);
 
         var defined = stored is null ? null : WithDisk(stored);
@@ -40,11 +40,16 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
         return new(defined, plugged, drive.Element.Element("target")!, hasDisk);
     }
 
-    static void RequireKnownBus(PlugDiskRequest request)
+    static void RequireUsableBus(PlugDiskRequest request, DomainXml domain)
     {
         if (request.Bus is { } bus && !PlugDiskRequest.Buses.Contains(bus))
         {
             throw Refusal.Invalid($"'bus' is '{bus}', but must be one of {string.Join(", ", PlugDiskRequest.Buses)}.");
+        }
+        // libvirt would add an IDE controller, with which the guest could not start any more.
+        if (request.Bus == "ide" && !HasIde(domain))
+        {
+            throw Refusal.Invalid($"the machine type '{domain.Machine}' has no IDE. Choose another bus, such as sata.");
         }
         if (request is { Cdrom: true, Bus: "virtio" })
         {
@@ -103,12 +108,16 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
         {
             return "virtio";
         }
-        if (domain.Machine.Contains("q35", StringComparison.Ordinal))
+        if (HasIde(domain))
         {
-            return "sata";
+            return "ide";
         }
-        return domain.Machine.StartsWith("pc", StringComparison.Ordinal) ? "ide" : "scsi";
+        return IsQ35(domain) ? "sata" : "scsi";
     }
+
+    static bool IsQ35(DomainXml domain) => domain.Machine.Contains("q35", StringComparison.Ordinal);
+
+    static bool HasIde(DomainXml domain) => domain.Machine.StartsWith("pc", StringComparison.Ordinal) && !IsQ35(domain);
 
     static XElement FreeTarget(string bus, DomainXml live, DomainXml? stored)
     {
