@@ -33,7 +33,7 @@ public sealed class AutostartTests : IDisposable
         var started = StartOnSecond();
 
         Assert.Equal((hasFlag, hasFlag), (Second.Folder.HasAutostart("vm"), started.Autostart));
-        Assert.Empty(started.Warnings ?? []);
+        Assert.Equal(hasFlag, started.Warnings?.Single().Contains("--disable", StringComparison.Ordinal) ?? false);
         site.Wait(10);
         Assert.Equal(hasFlag, site.Stored()!.Autostart);
     }

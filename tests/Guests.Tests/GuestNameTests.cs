@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
@@ -41,6 +42,19 @@ public sealed class GuestNameTests : IDisposable
         Assert.Contains("keys"u8.ToArray(), FirmwareState.Of(site.Stored()!).Files.Values);
         Assert.Empty(WarningsOf(B));
         Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(WarningsOf(A)));
+    }
+
+    [Fact]
+    public void A_refused_rename_keeps_the_record_and_gives_the_variables_to_the_renamed_guest()
+    {
+        RenameOnB("shop");
+        const string Nvram = "<os firmware='efi'><nvram>/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram></os>";
+        B.Libvirt.Define(PortableXml.Edit(DefinedOn(B)!, copy => copy.Root.Element("os")!.ReplaceWith(XElement.Parse(Nvram))));
+        B.Libvirt.Define(DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.NewGuid()}</uuid>{Nvram}</domain>"));
+
+        Assert.Contains("'virsh edit shop'", Assert.Throws<Refusal>(() => site.Step(B, new(DefinitionAction.Register, "shop"))).Message);
+
+        Assert.NotNull(site.Stored());
     }
 
     [Fact]

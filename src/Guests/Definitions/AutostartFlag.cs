@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Definitions;
 sealed class AutostartFlag(GuestFolder folder)
 {
     /// <param name="before">The guest as the pool had it before this host started it.</param>
-    /// <returns>A warning if the flag may have stayed behind.</returns>
+    /// <returns>What the user has to do about the flag; null if nothing.</returns>
     public async Task<string?> FollowAsync(DefinitionReply before, string self)
     {
         if (before.Host is null || before.Host == self || before.Autostart == false || folder.HasAutostart(before.Name))
@@ -25,7 +25,8 @@ sealed class AutostartFlag(GuestFolder folder)
         try
         {
             await folder.Libvirt.EnableAutostartAsync(before.Uuid);
-            return null;
+            return $"guest '{before.Name}' has autostart on '{self}' now. When '{before.Host}' is back, run "
+                + $"'virsh autostart {Shell.Word(before.Name)} --disable' there";
         }
         catch (Refusal failed)
         {

@@ -48,12 +48,15 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     /// <summary>H11: one guest's variables would be stored as the other's.</summary>
     public void RefuseSharedNvram(DomainXml guest)
     {
-        if (FindNvramSharer(guest) is { } other)
+        if (FindNvramSharer(guest) is not { } other)
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' would share its UEFI variables with guest '{other}' on this host: "
-                + $"{FirmwareFiles.Of(guest, "").Nvram}. Move that file, and put its new path into <nvram> with "
-                + $"'virsh edit {Shell.Word(other)}'. If that guest is registered, register it again.");
+            return;
         }
+        // The file belongs to the guest that was renamed. The other one has merely got the path from its name.
+        var path = FirmwareFiles.Of(guest, "").Nvram!;
+        var owner = Path.GetFileName(path).StartsWith($"{other}_VARS.", StringComparison.Ordinal) ? guest.Name : other;
+        throw Refusal.Conflict($"guest '{guest.Name}' would share its UEFI variables with guest '{other}' on this host: {path}. Move that "
+            + $"file, and put its new path into <nvram> with 'virsh edit {Shell.Word(owner)}'. Register a registered guest again.");
     }
 
     public bool HasAutostart(string name) => File.Exists($"{Root}/etc/libvirt/qemu/autostart/{name}.xml");

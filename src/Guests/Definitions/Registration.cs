@@ -23,7 +23,7 @@ sealed class Registration(
         }
         if (found is { Own: { } renamed } && step.Xml is null && DefinitionClashes.IsRename(domain, renamed))
         {
-            return await RenameAsync(renamed, domain.Name, step);
+            return await RenameAsync(renamed, domain, step);
         }
         if (found?.Guest is { } other && (other.Name, other.Uuid) != (domain.Name, domain.Uuid))
         {
@@ -157,17 +157,27 @@ sealed class Registration(
     }
 
     /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
-    async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, string name, DefinitionStep step)
+    async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, DomainXml domain, DefinitionStep step)
     {
-        PortabilityCheck.RequireName(name);
+        var name = domain.Name;
         if (await locator.FindAsync(name) is not null)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' cannot be renamed to '{name}', because the pool has another guest of that name. "
                 + $"Choose another with 'virsh domrename {Shell.Word(name)} NAME'.");
         }
+        // A definition that cannot be registered must not cost the guest its record.
+        await gate.CheckAsync(await sources.MakePortableAsync(domain), isFromLibvirt: true, new GuestNotes());
         var removed = await UnregisterAsync(guest, force: false);
-        var registered = await RegisterAsync(step);
-        var renaming = $"the guest was named '{guest.Name}'. Its earlier backups, and a cluster manager's resource, still have that name";
+        DefinitionReply registered;
+        try
+        {
+            registered = await RegisterAsync(step);
+        }
+        catch (Refusal failed)
+        {
+            throw new Refusal(failed.Code, $"{failed.Message} The guest is unregistered until you repeat the command.");
+        }
+        var renaming = $"the guest was named '{guest.Name}'. Its earlier backups still have that name, as may a cluster manager";
         return registered with
         {
             Warnings = [renaming, .. removed.Warnings ?? [], .. registered.Warnings ?? []],
