@@ -35,8 +35,23 @@ sealed class GuestCopy(string name, Action<string> note)
         root.Elements("os").Elements("nvram").Attributes("type").Remove();
     }
 
-    static void RenewCard(XElement card)
+    void RenewCard(XElement card)
     {
+        if ((string?)card.Attribute("type") is "server" or "udp" or "vhostuser")
+        {
+            note($"the copy has no network card of type {card.Attribute("type")!.Value}, because its socket belongs to the original");
+            card.Remove();
+            return;
+        }
+        if (card.Element("portForward") is not null)
+        {
+            note("the copy has no forwarded ports, because they belong to the original");
+            card.Elements("portForward").Remove();
+        }
+        RenewPath(card.Element("backend")?.Attribute("logFile"));
+        // libvirt then generates the id by which a switch knows the port.
+        card.Elements("virtualport").Elements("parameters").Attributes().Where(one => one.Name.LocalName is "interfaceid" or "instanceid")
+            .Remove();
         var tail = string.Join(':', RandomNumberGenerator.GetBytes(3).Select(part => $"{part:x2}"));
         card.Elements().Where(child => child.Name.LocalName is "mac" or "target").Remove();
         card.Add(new XElement("mac", new XAttribute("address", $"52:54:00:{tail}")));

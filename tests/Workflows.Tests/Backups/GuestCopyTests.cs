@@ -32,6 +32,22 @@ public sealed class GuestCopyTests
         Assert.All(notes, note => Assert.Contains(noted!, note, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void A_copy_has_its_own_switch_port_and_no_card_that_listens_where_the_original_does()
+    {
+        List<string> notes = [];
+        var original = DomainXml.Parse($"""
+            <domain><name>db</name><uuid>{Guid.AllBitsSet}</uuid><devices>
+            <interface type='bridge'><virtualport><parameters interfaceid='{Guid.AllBitsSet}' profileid='kept'/></virtualport></interface>
+            <interface type='server'><source port='5558'/></interface></devices></domain>
+            """);
+
+        var card = Assert.Single(new GuestCopy("test", notes.Add).Of(original).Root.Descendants("interface"));
+
+        Assert.Equal("profileid", Assert.Single(card.Descendants("parameters").Attributes()).Name);
+        Assert.Contains("type server", Assert.Single(notes), StringComparison.Ordinal);
+    }
+
     static List<string> Tags(XElement device) =>
         [.. device.DescendantsAndSelf().Select(element => $"{element.Name} {string.Join(' ', element.Attributes())}")];
 }
