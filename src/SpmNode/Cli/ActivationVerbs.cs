@@ -48,6 +48,11 @@ static class ActivationVerbs
                 return PrintReply(parsed, own, parsed.GetValue(print));
             }
             await using var node = await NodeAt(parsed);
+            // Without libvirt there are no saved guests, and an activation should not wait for other hosts.
+            if (CommandContext.HasHook && !parsed.GetValue(readOnly))
+            {
+                await CommandContext.CheckGuestsAsync(node.Address, parsed.GetValue(reference)!);
+            }
             if (parsed.GetValue(device) == "loop")
             {
                 Console.Out.WriteLine(await LoopDisk.AttachAsync(node, parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive)));

@@ -28,6 +28,10 @@ static class AttachmentVerbs
         command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);
+            if (CommandContext.HasHook && !parsed.GetValue(readOnly))
+            {
+                await CommandContext.CheckGuestsAsync(node.Address, parsed.GetValue(disk)!);
+            }
             var attached = await node.AttachAsync(parsed.GetValue(disk)!, new AttachRequest(
                 ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
             Output.Print(parsed.GetValue(json), attached, attached.Uri);

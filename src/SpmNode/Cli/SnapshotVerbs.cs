@@ -65,6 +65,12 @@ static class SnapshotVerbs
             ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] })
             : await CommandContext.RunAsync("snapshot", call.AsJson, call.Stop, context =>
                 new GuestSnapshot(context, call.Target.Url, on).RunAsync(work));
+        // Only the thaw shows that a freeze has expired, and the snapshot exists by then.
+        if (quiesce == "must" && done.Guest is { AgentFailed: true } expired)
+        {
+            throw Refusal.Conflict($"snapshot '{name}' was taken, but guest '{expired.Name}' was not quiesced: {expired.WhyNotFrozen}. "
+                + "Delete it with 'spm snapshot delete', or keep it as a crash-consistent one.");
+        }
         if (done.Guest is { AgentFailed: true } failed)
         {
             CommandContext.Note($"warning: guest '{failed.Name}' was not quiesced: {failed.WhyNotFrozen}");
