@@ -33,7 +33,8 @@ public sealed class AutostartTests : IDisposable
         var started = StartOnSecond();
 
         Assert.Equal((hasFlag, hasFlag), (Second.Folder.HasAutostart("vm"), started.Autostart));
-        Assert.Equal(hasFlag, started.Warnings?.Single().Contains("--disable", StringComparison.Ordinal) ?? false);
+        Assert.Equal(hasFlag ? 1 : 0, started.Warnings?.Count ?? 0);
+        Assert.All(started.Warnings ?? [], warning => Assert.Contains("'virsh autostart vm --disable'", warning));
         site.Wait(10);
         Assert.Equal(hasFlag, site.Stored()!.Autostart);
     }
