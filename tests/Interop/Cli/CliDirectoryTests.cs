@@ -49,7 +49,7 @@ public sealed class CliDirectoryTests : IDisposable
     [Fact]
     public async Task Only_an_overlay_on_a_disk_gets_a_note_and_a_template_advises_a_command_that_works()
     {
-        await SpmAsync("disk", "create", "db", "8M");
+        await CreateAsync();
         await SpmAsync("disk", "create", "golden", "8M");
         await SpmAsync("volume", "template", "golden");
 
