@@ -60,7 +60,8 @@ public sealed class SmokeTests
     static async Task CreateThinVolumeAsync(string lun, Guid volume)
     {
         var ports = CommandPorts.Offline() with { Imager = space => new RecordedImager(space) };
-        await using var pool = new OfflineStoragePool(LunAccess.OpenLun(lun, readOnly: false), ports, wait: false);
+        await using var pool = new OfflineStoragePool(
+            LunAccess.OpenLun(lun, readOnly: false), () => LunAccess.OpenLun(lun, readOnly: false), ports, wait: false);
         await pool.AskAsync(new CreateVolumeRequest($"{volume}", null, 1024 * Mib, "cow", "disk"));
     }
 

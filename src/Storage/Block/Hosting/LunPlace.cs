@@ -112,7 +112,8 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
         return await new DomainRemoval(device, ThisHost.BootClock).RemoveAsync(yes, wait, stop);
     }
 
-    protected override IStoragePool OpenPool(bool wait) => new OfflineStoragePool(Open(), CommandPorts.Offline(), wait);
+    protected override IStoragePool OpenPool(bool wait) =>
+        new OfflineStoragePool(Open(), () => Open(), CommandPorts.Offline(), wait);
 
     protected override IFileTransfer OpenFiles(bool wait) => new OfflineTransfer(Open(), CommandPorts.Offline(), wait);
 

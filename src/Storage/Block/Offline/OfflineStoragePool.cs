@@ -8,7 +8,7 @@ namespace OvirtSpm.Storage.Block.Offline;
 /// Handles requests directly on the LUN, without a node. A request is validated before a host id is acquired or anything is written.
 /// </summary>
 /// <remarks>That early validation only fails fast; everything is checked again under the lease.</remarks>
-sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStoragePool
+sealed class OfflineStoragePool(ILun lun, Func<ILun> open, OfflinePorts ports, bool wait) : IStoragePool
 {
     readonly LunReader reader = new(lun);
 
@@ -21,7 +21,9 @@ sealed class OfflineStoragePool(ILun lun, OfflinePorts ports, bool wait) : IStor
         var view = await reader.ViewAsync();
         var volume = VolumeOf(view, request);
         Check(view, volume, request);
-        await using var pool = await OfflineStoragePool.LeadAsync(lun, ports, wait, stop);
+        // The end of a term closes its LUN, and a command may send further requests.
+        using var lunOfTerm = open();
+        await using var pool = await OfflineStoragePool.LeadAsync(lunOfTerm, ports, wait, stop);
         try
         {
             return await pool.AskAsync(Pinned(request, volume), progress, stop);
