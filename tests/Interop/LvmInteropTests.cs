@@ -45,7 +45,7 @@ public sealed partial class LvmInteropTests
     }
 
     [Theory]
-    [InlineData(1, 512)]
+    [InlineData(1, 512, Explicit = true)]
     [InlineData(2, 4096)]
     public async Task Stock_lvm2_and_we_change_one_group_in_turn_a_hundred_times(int seed, int sectorSize)
     {

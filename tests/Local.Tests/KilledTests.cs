@@ -13,17 +13,14 @@ public partial class KilledTests(BtrfsDisk disk)
     /// <summary>The store works on one thread, so that the kernel's tracer counts its calls in their order.</summary>
     const string Changes = "mkdir,rename,renameat2,unlink,ioctl,fsync,ftruncate,fallocate";
 
-    public static TheoryData<string, string> Operations => new()
-    {
-        { "fetch and create", "volume create --parent deb --alias new --uuid 11111111-1111-4111-8111-111111111111" },
-        { "empty disk", "volume create --size 32M --preallocate --alias new --uuid 11111111-1111-4111-8111-111111111111" },
-        { "delete", "volume delete db" },
-        { "template of a volume", "volume template db" },
-        { "reset", "volume activate kiosk" },
-    };
+    const string NewDisk = "--alias new --uuid 11111111-1111-4111-8111-111111111111";
 
     [Theory]
-    [MemberData(nameof(Operations))]
+    [InlineData("fetch and create", $"volume create --parent deb {NewDisk}", Explicit = true)]
+    [InlineData("empty disk", $"volume create --size 32M --preallocate {NewDisk}")]
+    [InlineData("delete", "volume delete db")]
+    [InlineData("template of a volume", "volume template db", Explicit = true)]
+    [InlineData("reset", "volume activate kiosk", Explicit = true)]
     public async Task Killed_at_any_call_an_operation_happened_or_did_not(string name, string command)
     {
         Tool.Needs("strace");

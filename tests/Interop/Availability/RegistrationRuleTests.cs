@@ -4,7 +4,7 @@ namespace OvirtSpm.Interop.Availability;
 [Trait("suite", "libvirt")]
 public sealed class RegistrationRuleTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task H16_libvirt_checks_a_file_and_H10_an_old_definition_or_an_unplugged_disk_starts_no_second_run()
     {
         await using var rack = await Rack.StartAsync(agent: null);

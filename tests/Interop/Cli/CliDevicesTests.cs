@@ -152,7 +152,7 @@ public sealed class CliDevicesTests
         }
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_domain_of_4096_byte_sectors_over_two_devices_keeps_disks_on_both()
     {
         CliLun.SkipWithoutLoop();

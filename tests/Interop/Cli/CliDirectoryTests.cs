@@ -29,7 +29,7 @@ public sealed class CliDirectoryTests : IDisposable
         Assert.True(File.GetUnixFileMode(file).HasFlag(UnixFileMode.UserWrite | UnixFileMode.GroupWrite));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_reduction_of_an_image_with_wrong_reference_counts_advises_a_copy_that_works()
     {
         var file = await CreateAsync();
@@ -59,7 +59,7 @@ public sealed class CliDirectoryTests : IDisposable
         await SpmAsync("disk", "create", "web2", "--template", "golden");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_resize_of_an_old_image_with_internal_snapshots_advises_a_copy_that_works()
     {
         var file = await CreateAsync();

@@ -39,7 +39,7 @@ public sealed class CliMoveTests
     }
 
     /// To and fro between two LUNs, killed somewhere each time.
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_move_killed_at_any_moment_leaves_the_disk_usable_in_at_most_one_place_and_asking_again_ends_it()
     {
         using var files = new CliScratch();

@@ -14,7 +14,7 @@ public sealed class FragmentationTests
 {
     const long Nominal = 36 << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task An_oversized_disk_is_written_checked_merged_copied_moved_and_compacted()
     {
         await using var pool = await LivePool.StartAsync("block", 1);

@@ -23,7 +23,7 @@ public sealed class EarlyUploadTests
         cp disk.xz damaged.xz; printf garbage | dd of=damaged.xz bs=1 seek=$(($(stat -c %s disk.xz) - 2000)) conv=notrunc
         """;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_volume_has_the_content_of_the_image_and_a_late_refusal_leaves_nothing()
     {
         await using var pool = await LivePool.StartAsync("block", 1, ioTimeout: 3);

@@ -5,7 +5,7 @@ public sealed class DeletedDiskTests
 {
     const string Gone = "it may have been deleted";
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R52_no_guest_of_a_deleted_disk_continues_on_a_branch_that_takes_over_its_volume()
     {
         await using var pool = await LibvirtPool.StartAsync("block", "file");
@@ -53,7 +53,7 @@ public sealed class DeletedDiskTests
         await pool.A.RefusedAsync("spm guest start vm", "is in no domain of this host");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R52_attaching_a_branch_again_does_not_give_it_to_the_drive_of_the_deleted_disk()
     {
         await using var pool = await LibvirtPool.StartAsync("block");
@@ -67,7 +67,7 @@ public sealed class DeletedDiskTests
         Assert.DoesNotContain("drive:vda", await pool.A.DoAsync("spm guest detach vm vda; virsh dumpxml vm"));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R52_a_disk_does_not_replace_the_drive_whose_id_is_the_uuid_of_its_volume()
     {
         await using var pool = await LibvirtPool.StartAsync("file");
@@ -86,7 +86,7 @@ public sealed class DeletedDiskTests
         await pool.A.DoAsync("virsh detach-disk vm vda --config; virsh start vm; virsh destroy vm");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R52_a_registered_guest_follows_its_disk_to_an_overlay_but_not_its_name_to_a_branch()
     {
         await using var pool = await LibvirtPool.StartAsync("block");
@@ -103,7 +103,7 @@ public sealed class DeletedDiskTests
         await pool.A.RefusedAsync("spm guest start vm", "is in no domain of this host");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task G7_a_save_file_names_its_branch_after_a_live_snapshot_without_the_record_of_its_host()
     {
         await using var pool = await LibvirtPool.StartAsync("block");

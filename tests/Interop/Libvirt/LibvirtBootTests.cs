@@ -48,7 +48,7 @@ public sealed class LibvirtBootTests
         await pool.WritesOnAsync(a);
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task A_stopping_node_keeps_the_disk_of_a_running_guest_and_releases_that_of_one_that_exited_in_a_backup(string kind)

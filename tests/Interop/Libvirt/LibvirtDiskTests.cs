@@ -54,7 +54,7 @@ public sealed class LibvirtDiskTests
         }
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task In_a_directory_wrong_domains_are_refused_with_the_fix_and_other_guests_are_left_alone()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

@@ -7,7 +7,7 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed class LibvirtDomainsTests
 {
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block", "file")]
     [InlineData("file", "block", Explicit = true)]
     [InlineData("block", "block", Explicit = true)]

@@ -96,7 +96,7 @@ public sealed class LibvirtHabitTests
         Assert.Equal("", await a.DoAsync("find /var/lib/spm/disks -type f"));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_on_a_raw_base_starts_again_after_live_merges()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

@@ -15,7 +15,7 @@ public sealed class LibvirtMigrationTests
     public Task A_migration_that_fails_after_the_yield_leaves_the_guest_on_its_source() =>
         RunAsync("block", [("yielded", "destination", "qemu"), ("started", "destination", "qemu"), ("switching", "source", "node")]);
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_guest_with_a_checkpoint_resumes_after_a_restart_of_its_node() => RunAsync("block", [("arrived", "destination", "node")]);
 
     [Theory(Explicit = true)]

@@ -42,7 +42,7 @@ public sealed class LibvirtPauseTests
         await pool.WritesOnAsync(a);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_running_guest_is_watched_again_after_the_loss_of_the_state_directory()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

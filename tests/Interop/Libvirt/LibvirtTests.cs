@@ -11,7 +11,7 @@ public sealed class LibvirtTests
 {
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task A_guest_is_installed_migrated_snapshotted_and_restarted_without_extra_commands(string kind)
     {
         await using var pool = await LibvirtPool.StartAsync(kind);

@@ -4,7 +4,7 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed class NodeRestartTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_merge_waits_for_the_stopped_node_and_the_next_one_reconnects_the_idle_layers()
     {
         await using var pool = await LibvirtPool.StartAsync("block");

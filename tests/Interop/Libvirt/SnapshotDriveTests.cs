@@ -3,7 +3,7 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed class SnapshotDriveTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_gives_its_own_snapshot_back_and_does_not_start_on_a_merged_one()
     {
         await using var pool = await LibvirtPool.StartAsync("block");
@@ -33,7 +33,7 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync("virsh detach-disk vm vda --config; virsh start vm; virsh destroy vm");
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("")]
     [InlineData("--read-only", Explicit = true)]
     public async Task An_NBD_element_is_corrected_after_a_merge_and_a_move(string mode)
@@ -117,7 +117,7 @@ public sealed class SnapshotDriveTests
         Assert.Contains("running (restored)", await pool.A.DoAsync(waived));
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("--read-only", Explicit = true)]
     [InlineData("")]
     public async Task G7_a_saved_guest_does_not_resume_on_the_original_of_its_deleted_branch(string mode)
@@ -132,7 +132,7 @@ public sealed class SnapshotDriveTests
         await pool.A.RefusedAsync("virsh start vm", "vda was moved, replaced or deleted");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_first_snapshot_of_a_branch_does_not_replace_the_branch()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

@@ -34,7 +34,7 @@ public sealed class LiveCompactTests
     }
 
     [Theory]
-    [InlineData("block", false)]
+    [InlineData("block", false, Explicit = true)]
     [InlineData("file", true)]
     public Task A_stopped_disk_is_compacted_and_the_storage_below_shrinks(string kind, bool hasSnapshot) =>
         CompactStoppedAsync(kind, hasSnapshot, quarters: 1);

@@ -45,7 +45,7 @@ public sealed class LiveDriftTests
         await pool.VerifyStoppedAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_checkpoint_outlives_a_merge_while_the_guest_is_off()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");

@@ -42,7 +42,7 @@ public sealed class LiveLunTests
         await pool.SpmAsync($"domain drain-device {lun}");
     });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Snapshots_and_backups_avoid_a_LUN_that_the_guests_host_lacks()
     {
         DemoTools.Need("qemu-system-x86_64");

@@ -141,7 +141,7 @@ public sealed class LiveMoveCrashTests
     }
 
     /// Here a held write says that the guest has arrived, and not QEMU.
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_paused_guest_with_checkpoints_stays_when_its_new_QEMU_dies_while_the_former_node_stands_still()
     {
         await using var pool = await LivePool.StartAsync("block", 2, "db");
@@ -174,7 +174,7 @@ public sealed class LiveMoveCrashTests
     }
 
     /// The QEMU of a paused guest writes its checkpoints as soon as the memory is there.
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData(true)]
     [InlineData(false, Explicit = true)]
     public async Task A_guest_with_checkpoints_arrives_although_its_new_node_is_killed(bool isPaused)

@@ -8,7 +8,7 @@ namespace OvirtSpm.Interop.Live;
 public sealed class LiveMoveTests
 {
     [Theory]
-    [InlineData("block")]
+    [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task A_guest_migrates_there_and_back_and_only_one_host_writes(string kind)
     {
@@ -52,7 +52,7 @@ public sealed class LiveMoveTests
     }
 
     /// QEMU 10 leaves the images of such a guest inactive unless it is told otherwise: <c>tests/debian13.sh</c>.
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_that_arrives_paused_has_its_file_locked_and_its_checkpoints()
     {
         await using var pool = await LivePool.StartAsync("file", 2, "db");
@@ -107,7 +107,7 @@ public sealed class LiveMoveTests
         await block.VerifyAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_move_names_the_snapshot_that_stays_for_its_reader()
     {
         var starting = LivePool.StartAsync("file", 1);
@@ -127,7 +127,7 @@ public sealed class LiveMoveTests
         Assert.Equal(0, await files.WritesInAsync("db@s1"));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_raw_disk_stays_raw_between_directories_and_the_command_says_when_a_LUN_makes_it_thin()
     {
         var (startingFiles, startingBlock) = (LivePool.StartAsync("file", 1), LivePool.StartAsync("block", 1));

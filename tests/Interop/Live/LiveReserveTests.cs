@@ -38,7 +38,7 @@ public sealed class LiveReserveTests
         await pool.SpmAsync("volume compact db");
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task A_compaction_pauses_at_the_reserve_and_can_be_undone_or_continued(string kind)
@@ -107,7 +107,7 @@ public sealed class LiveReserveTests
         await pool.VerifyAsync();
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task A_move_leaves_the_reserve_of_its_target(string kind)

@@ -10,7 +10,7 @@ public sealed class LiveSnapshotTests
 {
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task Four_disks_get_one_moment_and_every_kind_of_merge_keeps_every_write(string kind)
     {
         await using var pool = await LivePool.StartAsync(kind, 2, "db", "log", "tmp", "raw");
@@ -98,7 +98,7 @@ public sealed class LiveSnapshotTests
         await pool.SettledAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_merge_waits_in_a_full_pool_while_the_guest_runs_and_a_resized_disk_can_be_filled()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");

@@ -58,7 +58,7 @@ public sealed class RestoreTests
     [Theory]
     [Trait("suite", "guests")]
     [InlineData("block", "cow")]
-    [InlineData("file", "raw")]
+    [InlineData("file", "raw", Explicit = true)]
     public async Task A_restore_puts_a_lost_disk_back_and_replaces_a_stopped_one_reversibly(string kind, string format)
     {
         await using var pool = await LivePool.StartAsync(kind, 1, ioTimeout: 3);

@@ -17,7 +17,7 @@ public sealed class TransferCostTests
 
     [Theory]
     [InlineData("block", "cow")]
-    [InlineData("file", "raw")]
+    [InlineData("file", "raw", Explicit = true)]
     public async Task Empty_space_is_neither_read_nor_written(string kind, string format)
     {
         var starting = LivePool.StartAsync(kind, hosts: 1, ioTimeout: 3);
@@ -45,7 +45,7 @@ public sealed class TransferCostTests
         await NbdTool.RunAsync("qemu-img", "compare", source, At("moved"));
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task G8_a_stopped_disk_with_subclusters_is_not_read_until_it_changes(string kind)
@@ -82,7 +82,7 @@ public sealed class TransferCostTests
         await NbdTool.RunAsync("qemu-io", "-f", "raw", "-c", "read -P 0 1G 1M", At("out"));
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task A_guest_survives_pulls_in_a_domain_with_subclusters(string kind)

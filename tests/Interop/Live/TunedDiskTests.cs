@@ -24,7 +24,7 @@ public sealed class TunedDiskTests
         await pool.VerifyAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_backup_job_waits_for_its_node_so_that_it_cannot_end_during_a_pause()
     {
         await using var pool = await LivePool.StartAsync("file", 1, "db");

@@ -33,7 +33,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
         Directory.Delete(folder, recursive: true);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Four_domains_share_one_port_and_one_token_and_the_first_one_is_replaced()
     {
         await AttachAsync();

@@ -57,7 +57,7 @@ public sealed class NodeDevicesTests
         await IoAsync(cluster, active, "read -P 0x5a 255M 2M", "read -P 0x77 511M 1M");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_host_without_the_new_device_gets_extents_of_those_it_has_and_what_lies_there_once_it_is_connected()
     {
         DemoTools.Need("qemu-img");

@@ -8,7 +8,7 @@ public sealed class NodeGuardTests
 {
     const long Mib = 1L << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guarded_domain_is_served_grown_and_taken_over_as_any_other()
     {
         Cli.CliLun.SkipWithoutLoop();

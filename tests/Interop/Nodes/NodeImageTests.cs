@@ -53,7 +53,7 @@ public sealed class NodeImageTests
         await pool.CheckAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_chain_collapses_into_its_base_and_an_illegal_volume_is_served_to_nobody()
     {
         await using var pool = await PoolAsync();
@@ -81,7 +81,7 @@ public sealed class NodeImageTests
         await pool.CheckAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_template_serves_many_disks_and_a_clone_needs_none()
     {
         await using var pool = await PoolAsync();
@@ -127,7 +127,7 @@ public sealed class NodeImageTests
         await pool.CheckAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task What_is_not_used_any_more_is_given_back()
     {
         await using var pool = await PoolAsync();

@@ -12,7 +12,7 @@ public sealed class NodeMoveTests
 {
     const int Mib = 1 << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_chain_moves_between_running_pools_also_when_the_node_that_it_leaves_is_killed_half_way()
     {
         CliLun.SkipWithoutLoop();

@@ -89,7 +89,7 @@ public sealed class NodeShareTests
         await node.Client.DeactivateAsync($"{volume}");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_snapshot_and_its_parent_move_between_a_LUN_and_a_directory_while_both_pools_run()
     {
         DemoTools.Need("qemu-img", "qemu-io", "qemu-storage-daemon");

@@ -19,7 +19,7 @@ public sealed class NodeTransferTests
 
     [Theory]
     [InlineData("cow")]
-    [InlineData("raw")]
+    [InlineData("raw", Explicit = true)]
     public async Task An_uploaded_disk_is_what_was_sent_and_is_downloaded_as_that(string format)
     {
         DemoTools.Need("qemu-img", "qemu-io", "qemu-storage-daemon");

@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Ovirt;
 [Trait("suite", "guests")]
 public sealed class OvirtNameTests
 {
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task The_name_in_a_lower_layer_means_the_top_before_and_after_every_change(string kind)

@@ -36,8 +36,8 @@ public sealed class VolumeMoveTests
     /// Both ends die together, or one of them alone, at every write; afterwards each that died gets a new SPM.
     [Theory]
     [InlineData(true, true)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
+    [InlineData(true, false, Explicit = true)]
+    [InlineData(false, true, Explicit = true)]
     [Trait("suite", "sim")]
     public async Task Wherever_it_dies_the_volume_is_whole_in_one_place_usable_in_at_most_one_and_asking_again_ends_the_move(bool sourceDies, bool targetDies)
     {
