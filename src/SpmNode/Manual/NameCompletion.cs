@@ -11,9 +11,9 @@ static class NameCompletion
 {
     const string Cursor = "\u0001";
 
-    static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
     enum Kind { None, Disk, Template, Snapshot, Host }
+
+    static TimeSpan Timeout => TimeSpan.FromSeconds(Math.Max(5, DomainQuery.Timeout.TotalSeconds));
 
     /// <summary>Whether an argument or option takes a name from the pool. The shell runs <c>spm complete</c> only for these.</summary>
     public static bool TakesNames(Command command, Symbol symbol) => KindOf(command, symbol) != Kind.None;

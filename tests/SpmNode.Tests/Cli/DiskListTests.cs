@@ -60,7 +60,7 @@ public sealed class DiskListTests
             "fish" => FishCompletion.Of(root) + "complete -C $argv[1]",
             _ => "compadd() { print -rl \"$@\" }; words=(${=1} ''); CURRENT=$#words\n" + ZshCompletion.Of(root),
         });
-        var (_, output, errors) = Tool.Try(shell, file, line);
+        var (_, output, errors) = Tool.Try("env", $"SPM_DOMAIN_TIMEOUT={Hang.Limit.TotalSeconds}", shell, file, line);
         File.Delete(file);
         Assert.Equal((offered, ""), (output.Trim(), errors));
     }
