@@ -16,7 +16,7 @@ static partial class AnswerFacts
     {
         if (ParseJson(answer.Output) is { } reply)
         {
-            return [.. Fields(reply, "")];
+            return [.. Fields(reply, "").Where(fact => !IsRacy(answer.Line, fact))];
         }
         if (answer.ExitCode == 0)
         {
@@ -24,6 +24,16 @@ static partial class AnswerFacts
             return [.. rows.Where(row => !row.Contains(ForecastMetric, StringComparison.Ordinal)).SelectMany(FactsOfRow)];
         }
         return ParseJson(answer.Error.Split('\n')[^1]) is { } error ? [.. Fields(error, "")] : [];
+    }
+
+    /// <summary>A cancelled transfer may end before the reply is written, and a guest's disk is watched again only after a merge.</summary>
+    static bool IsRacy(string line, string fact)
+    {
+        if (line.StartsWith("http DELETE /transfers/", StringComparison.Ordinal))
+        {
+            return fact.Split(' ') is [_, ".state" or ".canCancel" or ".hasEnded", ..];
+        }
+        return fact.StartsWith("field .growth.", StringComparison.Ordinal);
     }
 
     /// <summary>A line with several commands can print both text and JSON.</summary>
