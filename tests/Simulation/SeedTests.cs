@@ -19,14 +19,14 @@ public class SeedTests(ITestOutputHelper output)
     [Trait("suite", "sim")]
     public void Twenty_thousand_seeds_of_quick_takeover_keep_every_promise() => RunSeeds(1, 20_000, quick: true);
 
-    /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
     [Fact]
     [Trait("suite", "sim")]
-    public void The_rest_of_six_hundred_seeds_keep_every_promise() => RunSeeds(5, 596);
+    public void The_rest_of_two_hundred_seeds_keep_every_promise() => RunSeeds(5, 196);
 
+    /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
     [Fact(Explicit = true)]
     [Trait("suite", "sim")]
-    public void The_rest_of_two_thousand_seeds_keep_every_promise() => RunSeeds(601, 1400);
+    public void The_rest_of_two_thousand_seeds_keep_every_promise() => RunSeeds(201, 1800);
 
     /// What each of them found is in its line. The test named above it shows that bug without randomness.
     [Theory]
