@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Spectre.Console;
 
@@ -8,11 +9,14 @@ static class PlainConsole
 {
     static readonly TextWriter output = Console.Out, error = Console.Error;
 
+    /// <summary>While a progress bar is shown, this takes all text for the terminal, because the bar would overwrite it.</summary>
+    public static ConcurrentQueue<string>? HeldText { get; set; }
+
     public static void Use()
     {
-        Console.SetOut(new Writer(output, mayFail: false));
+        Console.SetOut(new Writer(output, mayFail: false, isTerminal: !Console.IsOutputRedirected));
         // A node must not exit because its log is on a full disk or a closed terminal.
-        Console.SetError(new Writer(error, mayFail: true));
+        Console.SetError(new Writer(error, mayFail: true, isTerminal: !Console.IsErrorRedirected));
     }
 
     /// <summary>An unfiltered console for progress bars and live tables, which move the cursor.</summary>
@@ -22,7 +26,7 @@ static class PlainConsole
     });
 
     /// <param name="mayFail">Ignore write errors and discard the text.</param>
-    sealed class Writer(TextWriter inner, bool mayFail) : TextWriter
+    sealed class Writer(TextWriter inner, bool mayFail, bool isTerminal) : TextWriter
     {
         public override Encoding Encoding => inner.Encoding;
 
@@ -36,6 +40,11 @@ static class PlainConsole
             for (var at = 0; at < plain.Length; at++)
             {
                 plain[at] = PlainText.Of(buffer[at]);
+            }
+            if (isTerminal && HeldText is { } held)
+            {
+                held.Enqueue(new string(plain));
+                return;
             }
             try
             {
