@@ -276,3 +276,41 @@ tests:
               description: >-
                 'journalctl -u spm-backup' on its guest's host shows the reason.
               runbook: docs/troubleshooting.md#a-backup-is-overdue
+
+  - name: SpmProblem fires with the problem's severity, across a change of the SPM, and not for a note or a short problem
+    interval: 15s
+    input_series:
+      - { series: 'spm_problems{job="spm",host="hosta",code="host-lost",severity="warning"}', values: 1x5 stale }
+      - { series: 'spm_problems{job="spm",host="hostb",code="host-lost",severity="warning"}', values: _x5 1x20 }
+      - { series: 'spm_problems{job="spm",host="hostb",code="maintenance",severity="note"}', values: 1x25 }
+      - { series: 'spm_problems{job="spm",host="hostb",code="no-spm",severity="critical"}', values: 0x5 1x4 0x15 }
+    alert_rule_test:
+      - eval_time: 135s
+        alertname: SpmProblem
+        exp_alerts:
+          - exp_labels: { severity: warning, job: spm, code: host-lost }
+            exp_annotations:
+              summary: Pool 'spm' has the problem host-lost
+              description: Run 'spm health' on any host for the cause and the remedy.
+              runbook: docs/troubleshooting.md#problem-codes
+
+  - name: SpmPoolLow fires for a pool that stays above its warning level
+    interval: 1m
+    input_series:
+      - { series: 'spm_space_level{job="spm",host="hosta"}', values: 1x40 }
+      - { series: 'spm_space_level{job="other",host="hostc"}', values: 1x10 0x30 }
+    promql_expr_test:
+      - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="SpmPoolLow",host="hosta"}', value: 1 }]
+
+  - name: SpmPathFailed fires for a path that stays down
+    interval: 1m
+    input_series:
+      - { series: 'spm_device_paths{job="spm",host="hosta",device="san",state="failed"}', values: 1x10 }
+      - { series: 'spm_device_paths{job="spm",host="hostb",device="san",state="failed"}', values: 1x2 0x8 }
+      - { series: 'spm_device_paths{job="spm",host="hostb",device="san",state="usable"}', values: 1x2 2x8 }
+    promql_expr_test:
+      - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="SpmPathFailed",host="hosta"}', value: 1 }]

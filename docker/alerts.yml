@@ -5,6 +5,15 @@
 groups:
   - name: ovirt-spm
     rules:
+      # This rule covers whatever 'spm health' reports. The others add trends, and work while no node can judge the pool.
+      - alert: SpmProblem
+        expr: max by (job, domain, code, severity) (spm_problems{severity!="note"}) > 0
+        for: 2m
+        annotations:
+          summary: Pool '{{ $labels.job }}' has the problem {{ $labels.code }}{{ with $labels.domain }} in domain '{{ . }}'{{ end }}
+          description: Run 'spm health' on any host for the cause and the remedy.
+          runbook: docs/troubleshooting.md#problem-codes
+
       # Failover after an SPM crash takes at most 162.5 s.
       - alert: SpmMissing
         expr: sum by (job, domain) (spm_role{role="leading"}) == 0
@@ -77,6 +86,24 @@ groups:
           description: >-
             When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
           runbook: docs/troubleshooting.md#the-pool-is-filling-up
+
+      - alert: SpmPoolLow
+        expr: spm_space_level == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Pool '{{ $labels.job }}' is above its warning level
+          description: When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
+          runbook: docs/troubleshooting.md#the-pool-is-filling-up
+
+      - alert: SpmPathFailed
+        expr: spm_device_paths{state="failed"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} path(s) from {{ or $labels.host $labels.instance }} to {{ $labels.device }} failed"
+          description: The guests on this host are paused if its last path fails.
+          runbook: docs/troubleshooting.md#a-path-has-failed
 
       - alert: SpmMetadataFull
         expr: spm_metadata_bytes / spm_metadata_limit_bytes >= 0.5
