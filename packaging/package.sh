@@ -87,7 +87,7 @@ make_package() {
     "$writer" manual "$stage/usr/share" >/dev/null || die "the manual could not be written."
     find "$stage/usr/share/man" -type f -exec gzip -9n {} +
     mkdir -p "$doc/examples" && mv "$stage/usr/share/spm/node.json" "$doc/examples/" && rmdir "$stage/usr/share/spm"
-    cp "$root"/docker/grafana/dashboards/*.json "$doc/examples/"
+    cp "$root"/docker/grafana/dashboards/*.json "$root/packaging/health-mail" "$doc/examples/"
     guides "$doc" || die "the guides could not be copied."
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 

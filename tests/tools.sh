@@ -21,7 +21,7 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [gpg]='gpg gpg-agent' [debugfs]=e2fsprogs [buildah]=buildah [debootstrap]=debootstrap [yq]=yq [npm]=npm
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
-    [mkfs.xfs]=xfsprogs [bindfs]=bindfs [bzip2]=bzip2 [zip]=zip [afl-fuzz]=afl++ [jq]=jq
+    [mkfs.xfs]=xfsprogs [bindfs]=bindfs [bzip2]=bzip2 [zip]=zip [afl-fuzz]=afl++ [jq]=jq [tmux]=tmux
     [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd [systemctl]=systemd
     [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst
     [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl [swtpm]=swtpm

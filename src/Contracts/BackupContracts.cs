@@ -5,6 +5,24 @@ namespace OvirtSpm.Contracts;
 /// <param name="Excluded">The disks are excluded from backups, and are removed from the metric.</param>
 public sealed record BackupReport(IReadOnlyList<BackedUpDisk>? Disks, bool Succeeded, DateTimeOffset? Since = null, bool Excluded = false);
 
+/// <summary>The outcome of one <c>spm backup create --auto</c> on a host.</summary>
+/// <param name="Selection"><c>--all</c>, or the guest or the disks that the command named.</param>
+/// <param name="Excluded">The patterns of <c>--exclude</c>.</param>
+/// <param name="Error">Null if the run succeeded.</param>
+public sealed record BackupRunReply(string Selection, string Directory, IReadOnlyList<string>? Excluded = null, string? Error = null)
+{
+    public const string All = "--all";
+
+    /// <summary>A day and a half, after which a nightly backup is overdue.</summary>
+    internal static readonly TimeSpan Period = TimeSpan.FromHours(36);
+
+    /// <summary>When the run ended. The node sets it.</summary>
+    public DateTimeOffset? Ended { get; init; }
+
+    /// <summary>This selection has once been backed up to this directory. The node sets it.</summary>
+    public bool? HasSucceeded { get; init; }
+}
+
 /// <summary>A directory that backups were written to, so that the next backup can tell it from an empty mount point.</summary>
 /// <param name="Machine">The host name of the client, to which the paths refer.</param>
 /// <param name="Marker">The name of the directory's marker file; null if it has only manual backups.</param>

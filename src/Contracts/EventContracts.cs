@@ -42,6 +42,9 @@ public sealed record PoolEvent(
     long? Number, DateTimeOffset Time, string Kind, string Text, string? Host = null, int? HostId = null, ulong? Epoch = null,
     string? Volume = null, string? Guest = null, double? Seconds = null, string? By = null)
 {
+    /// <summary>Set for the kind <c>health</c>.</summary>
+    public ProblemMark? Problem { get; init; }
+
     /// <summary>Creates an event. The time and the host are filled in when it is recorded.</summary>
     public static PoolEvent Of(string kind, string text) => new(null, default, kind, text);
 }
@@ -53,12 +56,12 @@ public static class EventKind
         Led = "led", TookOver = "took-over-from", SteppedDown = "stepped-down", ExtendRefused = "extend-refused", ExtendWaited = "extend-waited",
         Paused = "paused", Resumed = "resumed", Operator = "operator", TaskEnded = "task-ended", ForeignWrite = "foreign-write", StaleWrite = "stale-write",
         SpaceLevel = "space-level", HostLost = "host-lost", HostBack = "host-back", Refused = "refused",
-        HostFenced = "host-fenced", FenceFailed = "fence-failed";
+        HostFenced = "host-fenced", FenceFailed = "fence-failed", BackupFailed = "backup-failed", Health = "health";
 
     public static readonly IReadOnlyList<string> All =
     [
         Led, TookOver, SteppedDown, ExtendRefused, ExtendWaited, Paused, Resumed, Operator, TaskEnded, ForeignWrite, StaleWrite, SpaceLevel, HostLost, HostBack, Refused,
-        HostFenced, FenceFailed,
+        HostFenced, FenceFailed, BackupFailed, Health,
     ];
 }
 

@@ -56,7 +56,20 @@ public sealed record StatusReply(
     DataPathReply? DataPath = null,
     int? DeposedHostId = null,
     bool LeaderMayBeDeposed = false,
-    IReadOnlyList<string>? PendingUpgrades = null);
+    IReadOnlyList<string>? PendingUpgrades = null)
+{
+    /// <summary>The time since the node began to start or to stop; null once it has joined, until it is told to stop.</summary>
+    public double? RestartingSeconds { get; init; }
+
+    /// <summary>The time for which this node has seen the SPM lease available.</summary>
+    public double? VacantSeconds { get; init; }
+
+    /// <summary>Why no host could replace an SPM on another host, with the remedy; null if one could.</summary>
+    public string? WhyNoSuccessor { get; init; }
+
+    /// <summary>The health of the whole domain. Only <c>spm status --json</c> adds it.</summary>
+    public HealthReply? Health { get; init; }
+}
 
 /// <summary>The path that guest I/O takes to a LUN.</summary>
 /// <param name="Activation">How the next volume will be activated: <c>dm</c> or <c>nbd</c>.</param>
@@ -75,6 +88,18 @@ public sealed record DataPathReply(string Activation, string Nbd, string? WhyNot
 public sealed record WarningReply(string Level, string Text)
 {
     public const string Bad = "bad", Care = "care", Note = "note";
+
+    /// <summary>The code of its problem in a <c>HealthReply</c>. Null from nodes before version 1.3.0.</summary>
+    public string? Code { get; init; }
+
+    /// <summary>The guest that the warning is about.</summary>
+    public string? Guest { get; init; }
+
+    /// <summary>The other host that the warning is about.</summary>
+    public int? HostId { get; init; }
+
+    /// <summary>Gives the warning this code, unless it has one.</summary>
+    public WarningReply OrCode(string code) => this with { Code = Code ?? code };
 }
 
 /// <summary>A multipath device of the domain, as seen by this host.</summary>

@@ -25,6 +25,12 @@ public sealed record TaskReply(
     /// <summary>When the task started, by its node's clock. Null if that is not known, and from nodes before version 1.2.0.</summary>
     public DateTimeOffset? Started { get; init; }
 
+    /// <summary>When a running task last made progress, by its node's clock. Null from nodes before version 1.3.0.</summary>
+    public DateTimeOffset? Progressed { get; init; }
+
+    /// <summary><c>backup</c> or <c>restore</c>, for a download or an upload that is part of one.</summary>
+    public string? Purpose { get; init; }
+
     /// <summary>When the task ended, by its node's clock.</summary>
     public DateTimeOffset? Ended { get; init; }
 

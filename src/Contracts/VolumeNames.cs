@@ -1,7 +1,9 @@
+using System.Text.RegularExpressions;
+
 namespace OvirtSpm.Contracts;
 
 /// <summary>Finds the name that belongs to a volume's UUID or a disk's id.</summary>
-public sealed class VolumeNames
+public sealed partial class VolumeNames
 {
     readonly Dictionary<string, string> names = [];
 
@@ -20,4 +22,23 @@ public sealed class VolumeNames
     public static VolumeNames None { get; } = new([]);
 
     public string? Find(string uuid) => names.GetValueOrDefault(uuid);
+
+    public static bool MentionsVolume(string message) => Mention().IsMatch(message);
+
+    /// <summary>The names of the disks that a message mentions by UUID.</summary>
+    public IEnumerable<string> MentionedIn(string message) =>
+        Mention().Matches(message).Select(mention => Find(mention.Groups["uuid"].Value)).OfType<string>().Distinct();
+
+    /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. The commands in a message keep their UUIDs.</summary>
+    public string Apply(string message) => Mention().Replace(message, mention =>
+    {
+        if (Find(mention.Groups["uuid"].Value) is not { } name)
+        {
+            return mention.Value;
+        }
+        return mention.Value.StartsWith('\'') ? $"'{name}'" : $"disk '{name}'";
+    });
+
+    [GeneratedRegex(@"\bvolume (?<uuid>[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})|'(?<uuid>[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})'")]
+    private static partial Regex Mention();
 }

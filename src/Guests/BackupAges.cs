@@ -4,20 +4,22 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests;
 
-/// <summary>The metric <c>spm_backup_age_seconds</c>. It is kept in a file, so that a restart does not clear an alert.</summary>
+/// <summary>What this host knows of its backups. It is kept in files, so that a restart does not clear an alert.</summary>
 sealed class BackupAges : IBackupAges
 {
-    const int MaxLocations = 200;
+    const int MaxLocations = 200, MaxRuns = 200, LongestError = 600;
 
     readonly Lock gate = new();
-    readonly string path, locations;
+    readonly string path, locations, runsFile;
     readonly TimeProvider clock;
     List<BackupAgeReply>? ages;
+    List<BackupRunReply>? runs;
 
     public BackupAges(string state, Guid domain, Meter meter, TimeProvider clock)
     {
         (path, this.clock) = (Path.GetFullPath(Path.Combine(state, $"backups-{domain}.json")), clock);
         locations = Path.GetFullPath(Path.Combine(state, $"backup-locations-{domain}.json"));
+        runsFile = Path.GetFullPath(Path.Combine(state, $"backup-runs-{domain}.json"));
         // Use the absolute difference: a future time comes from a wrong clock, and must not silence the alert.
         meter.CreateObservableGauge("spm_backup_age_seconds", () => Read<BackupAgeReply>(path).ConvertAll(one => new Measurement<double>(
                 Math.Floor((clock.GetUtcNow() - one.Since).Duration().TotalSeconds),
@@ -33,6 +35,17 @@ sealed class BackupAges : IBackupAges
             lock (gate)
             {
                 return ages ??= Read<BackupAgeReply>(path);
+            }
+        }
+    }
+
+    public IReadOnlyList<BackupRunReply> Runs
+    {
+        get
+        {
+            lock (gate)
+            {
+                return runs ??= Read<BackupRunReply>(runsFile);
             }
         }
     }
@@ -53,6 +66,30 @@ sealed class BackupAges : IBackupAges
             // The first entry of each disk wins.
             return ages = Write(path, (hasBackup ? reported.Concat(known) : known.Concat(reported))
                 .IntersectBy(disks.Except(report.Excluded ? report.Disks ?? [] : []), age => age.Disk).ToList());
+        }
+    }
+
+    public IReadOnlyList<BackupRunReply> Record(BackupRunReply run)
+    {
+        bool IsSameJob(BackupRunReply other) => other.Selection == run.Selection && other.Directory == run.Directory;
+
+        lock (gate)
+        {
+            var kept = Runs.Where(other => !IsSameJob(other));
+            if (run.Error is null)
+            {
+                // A job that has never worked was probably mistyped, and this run is its correction.
+                kept = kept.Where(other => other.HasSucceeded == true);
+            }
+            var stored = run with
+            {
+                Error = run.Error is { Length: > LongestError } error ? $"{string.Concat(error.EnumerateRunes().Take(LongestError))}…" : run.Error,
+                Ended = clock.GetUtcNow(),
+                HasSucceeded = run.Error is null || Runs.Any(other => IsSameJob(other) && other.HasSucceeded == true),
+            };
+            // A full state directory must not hide the failure.
+            runs = [.. kept.Prepend(stored).Take(MaxRuns)];
+            return Write(runsFile, runs);
         }
     }
 

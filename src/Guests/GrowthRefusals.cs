@@ -54,7 +54,8 @@ sealed class GrowthRefusals(TimeProvider clock)
                 seen.TryRemove(KeyValuePair.Create(volume, last));
             }
         }
-        return [.. seen.Where(one => one.Value.Why is not null).GroupBy(one => Reason(one.Value.Why!)).Select(Describe).Order(StringComparer.Ordinal)];
+        return [.. seen.Where(one => one.Value.Why is not null).GroupBy(one => Reason(one.Key, one.Value.Why!))
+            .Select(Describe).Order(StringComparer.Ordinal)];
     }
 
     bool IsRecent(Last last) => clock.GetElapsedTime(last.At) <= Lifetime;
@@ -62,7 +63,7 @@ sealed class GrowthRefusals(TimeProvider clock)
     /// <summary>
     /// The grouping key. All refusals for lack of an SPM form one group, although their messages contain different times.
     /// </summary>
-    static string Reason(Refusal why) => LacksSpm(why) ? "" : why.Message;
+    static string Reason(Guid volume, Refusal why) => LacksSpm(why) ? "" : ExtendCause.Of(why.Message, $"{volume}");
 
     static bool LacksSpm(Refusal why) => why.Code is RefusalCode.Unavailable or RefusalCode.NotLeader;
 
@@ -72,7 +73,8 @@ sealed class GrowthRefusals(TimeProvider clock)
 
     static string Describe(IEnumerable<KeyValuePair<Guid, Last>> same)
     {
-        var (volumes, why) = (same.Count(), same.MaxBy(one => one.Value.At).Value.Why!.Message);
+        var (volumes, newest) = (same.Count(), same.MaxBy(one => one.Value.At));
+        var why = ExtendCause.Of(newest.Value.Why!.Message, $"{newest.Key}");
         return volumes == 1
             ? $"volume {same.First().Key} needs space but cannot be extended: {why}"
             : $"{volumes} volumes on this host need space but cannot be extended: {why}";

@@ -19,7 +19,8 @@ sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
         var full = state.Disks.Where(disk => disk.PausedForSpace && disk.Phase != DiskPhase.Lost).MaxBy(disk => disk.Detail.Length);
         return !state.Connected ? null
             : full is not null ? $"guest '{guest}' is paused because volume {full.Volume.Volume} is out of space"
-                + (full.Detail.Length > 0 ? $": {full.Detail}" : detail ?? ". It resumes when the pending extend is granted")
+                + (full.Detail.Length > 0 ? $": {ExtendCause.Of(full.Detail, $"{full.Volume.Volume}")}"
+                    : detail ?? ". It resumes when the pending extend is granted")
             : state.RunStatus == "io-error" ? $"guest '{guest}' is paused on an I/O error"
                 + (detail ?? ". Check the storage of its disks outside this domain, then resume it")
             : null;

@@ -71,8 +71,11 @@ sealed class GuestService(
     public IEnumerable<GuestReply> OnStorageError =>
         guests.Values.Where(guest => guest.Watch.State.IsPausedOnError).Select(guest => guest.Describe());
 
-    public IEnumerable<string> PauseWarnings =>
-        guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<string>();
+    public IEnumerable<WarningReply> PauseWarnings =>
+        from guest in guests.Values
+        let text = GuestPauses.Warning(guest.Name, guest.Watch.State)
+        where text is not null
+        select new WarningReply(WarningReply.Bad, text) { Code = ProblemCode.GuestPaused, Guest = guest.Name };
 
     /// <summary>Starts watching a guest. Repeating the request updates its resume behavior.</summary>
     public GuestReply Watch(WatchGuestRequest request)

@@ -6,6 +6,9 @@ static class VolumeWarnings
     /// <summary>Whether a count has reached 90 % of its limit.</summary>
     public static bool IsNear(int count, int most) => count * 10L >= most * 9L;
 
+    public static IEnumerable<WarningReply> Ranked(IEnumerable<string> texts, string code = ProblemCode.Volumes) =>
+        texts.Select(text => new WarningReply(WarningReply.Care, text) { Code = code });
+
     /// <param name="mostVolumes">Null where the number of volumes has no limit.</param>
     public static IReadOnlyList<string> Of(IReadOnlyList<VolumeInfo> volumes, int? mostVolumes)
     {

@@ -126,6 +126,8 @@ public sealed class NodeCallsTests
 
         public Task<TaskReply> GetAsync(string task, TimeSpan wait) => Task.FromResult(running);
 
+        public void SetPurpose(string task, string purpose) => throw new NotSupportedException("no test here transfers");
+
         public TaskReply Cancel(string task) => running;
     }
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.Api.Health;
+using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
@@ -85,6 +87,14 @@ public sealed class RequestCountTests(ITestOutputHelper output)
             Assert.Equal(guestCount, site.Step(other, DefinitionAction.Users).Users!.Count);
             Assert.NotNull(site.Step(other, DefinitionAction.Export).Data);
         });
+        Count("a verdict that needs the volumes", () => world.Await(spm.CallAsync(async node =>
+        {
+            var source = new NodePoolSource(node, others: null);
+            Assert.NotEmpty(await source.HostsAsync());
+            var disks = new DiskIndex(await source.VolumesAsync(ListVolumesRequest.WithoutSizes));
+            Assert.Equal(guestCount, disks.Tops.Count(top => top.Alias?.StartsWith("disk", StringComparison.Ordinal) == true));
+            return disks;
+        })));
         Count("an evacuation", () =>
         {
             Assert.Equal(guestCount, List(site, spm).Count);

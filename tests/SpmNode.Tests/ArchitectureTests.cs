@@ -84,7 +84,7 @@ public partial class ArchitectureTests
 
     /// <param name="folders">From the bottom up.</param>
     [Theory]
-    [InlineData("Api", "Web Http Client Tasks Channels")]
+    [InlineData("Api", "Health Web Http Client Tasks Channels")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
     [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts")]

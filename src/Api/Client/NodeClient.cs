@@ -10,6 +10,7 @@ namespace OvirtSpm.Api.Client;
 sealed partial class NodeClient : IPeerNode, IDisposable
 {
     readonly NodeCalls calls;
+    string? purposeQuery;
 
     /// <param name="isForeign">
     /// The node belongs to another pool. Its redirects are not followed, because they could lead anywhere, including back to this host.
@@ -83,13 +84,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<StatusReply> StatusAsync() => SendAsync<StatusReply>(HttpMethod.Get, "v1/status");
 
-    /// <summary>Returns the current time on another host; null if it does not report one.</summary>
-    public Task<DateTimeOffset?> ClockOfAsync(string host) => calls.AskAsync("v1/status", () =>
-    {
-        var request = new HttpRequestMessage(HttpMethod.Get, "v1/status");
-        request.Headers.Add(ApiServer.HostHeader, Uri.EscapeDataString(host));
-        return request;
-    }, async content => (await content.ReadFromJsonAsync<StatusReply>(WireJson.Options))?.Time);
+    public Task<HealthReply> HealthAsync() => SendAsync<HealthReply>(HttpMethod.Get, "v1/health");
 
     public Task<string> MetricsAsync() =>
         calls.AskAsync("metrics", () => new HttpRequestMessage(HttpMethod.Get, "metrics"), content => content.ReadAsStringAsync());
@@ -174,10 +169,22 @@ sealed partial class NodeClient : IPeerNode, IDisposable
         }
     }
 
-    public Task<TransferReply> BeginUploadAsync(UploadRequest request) => SendAsync<TransferReply>(HttpMethod.Post, "v1/uploads", request);
+    /// <summary>Labels the transfers that this client begins.</summary>
+    /// <inheritdoc cref="TaskReply.Purpose"/>
+    public NodeClient WithPurpose(string purpose)
+    {
+        purposeQuery = $"purpose={purpose}";
+        return this;
+    }
 
-    public Task<TransferReply> BeginDownloadAsync(string reference, string request, string? since = null) => SendAsync<TransferReply>(
-        HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/downloads?request={Uri.EscapeDataString(request)}{(since is null ? "" : $"&since={Uri.EscapeDataString(since)}")}");
+    public Task<TransferReply> BeginUploadAsync(UploadRequest request) =>
+        SendAsync<TransferReply>(HttpMethod.Post, purposeQuery is null ? "v1/uploads" : $"v1/uploads?{purposeQuery}", request);
+
+    public Task<TransferReply> BeginDownloadAsync(string reference, string request, string? since = null)
+    {
+        string?[] query = [$"request={Uri.EscapeDataString(request)}", since is null ? null : $"since={Uri.EscapeDataString(since)}", purposeQuery];
+        return SendAsync<TransferReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/downloads?{string.Join('&', query.OfType<string>())}");
+    }
 
     public Task<IReadOnlyList<ExtentReply>> ExtentsAsync(string transfer) => SendAsync<IReadOnlyList<ExtentReply>>(HttpMethod.Get, Transfer(transfer) + "/extents");
 
@@ -298,6 +305,10 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     public Task<IReadOnlyList<BackupAgeReply>> BackupAgesAsync() => SendAsync<IReadOnlyList<BackupAgeReply>>(HttpMethod.Get, "v1/backups");
 
     public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
+
+    public Task<IReadOnlyList<BackupRunReply>> BackupRunsAsync() => SendAsync<IReadOnlyList<BackupRunReply>>(HttpMethod.Get, "v1/backup-runs");
+
+    public Task<BackupRunReply[]> RecordAsync(BackupRunReply run) => SendAsync<BackupRunReply[]>(HttpMethod.Post, "v1/backup-runs", run);
 
     public Task<BackupLocation[]> BackupLocationsAsync() => SendAsync<BackupLocation[]>(HttpMethod.Get, "v1/backup-locations");
 

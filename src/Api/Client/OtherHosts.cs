@@ -1,24 +1,25 @@
-using OvirtSpm.Api.Web;
+using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Queries the other hosts for this node's web UI, authenticated with this host's key.</summary>
+/// <summary>Queries the other hosts for this node's health checks and web UI, authenticated with this host's key.</summary>
 /// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
 sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisposable
 {
-    static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
-
-    readonly MemberClients clients = new(QueryTimeout, members, isOpen);
+    readonly MemberClients clients = new(HostAnswer.Timeout, members, isOpen);
 
     public async Task<HostReport> AskAsync(string url)
     {
         var client = clients.At(url);
         var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
         var (guestTasks, diskTasks) = (IfKnownAsync(client.GuestTasksAsync()), IfKnownAsync(client.DiskTasksAsync()));
-        var backups = IfKnownAsync(client.BackupAgesAsync());
-        await Task.WhenAll(status, guests, guestTasks, diskTasks, backups);
+        var (backups, runs) = (IfKnownAsync(client.BackupAgesAsync()), IfKnownAsync(client.BackupRunsAsync()));
+        await Task.WhenAll(status, guests, guestTasks, diskTasks, backups, runs);
         var spmTasks = (await status).Role == HostReport.Leading ? await client.TasksAsync() : [];
-        return new HostReport(await status, await guests, [.. spmTasks, .. await guestTasks, .. await diskTasks], await backups);
+        return new HostReport(await status, await guests, [.. spmTasks, .. await guestTasks, .. await diskTasks], await backups)
+        {
+            BackupRuns = await runs,
+        };
     }
 
     public ValueTask DisposeAsync() => clients.DisposeAsync();

@@ -15,6 +15,9 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
     /// <inheritdoc cref="StatusReply.LeaderMayBeDeposed"/>
     public bool MayBeDeposed { get; init; }
 
+    /// <inheritdoc cref="StatusReply.WhyNoSuccessor"/>
+    public string? WhyNoSuccessor { get; init; }
+
     /// <param name="status">The status from another node; null if that does not respond either.</param>
     /// <param name="url">The address at which the SPM was contacted.</param>
     public static SpmSilence Of(StatusReply? status, string url)
@@ -26,6 +29,7 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
             known?.LeaderOutOfReach ?? false)
         {
             MayBeDeposed = known?.LeaderMayBeDeposed ?? false,
+            WhyNoSuccessor = known?.WhyNoSuccessor,
         };
     }
 
@@ -41,6 +45,10 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
     /// <summary>Describes when another host will take over if the SPM is dead.</summary>
     public string Outlook()
     {
+        if (WhyNoSuccessor is not null)
+        {
+            return $"If it is dead, no host can take over, because {WhyNoSuccessor}.";
+        }
         if (MayBeDeposed)
         {
             return "If it is dead, another host takes over within seconds.";

@@ -1,4 +1,4 @@
-namespace OvirtSpm.Api.Web;
+namespace OvirtSpm.Api.Health;
 
 /// <summary>The state that must be queried from each host, because it is not on the storage.</summary>
 /// <param name="Tasks">All tasks that the host runs or has run: as the SPM, for its guests, and with several steps.</param>
@@ -7,4 +7,13 @@ sealed record HostReport(
 {
     /// <summary>The role in which a node reports the pool's space and tasks.</summary>
     public const string Leading = "leading";
+
+    /// <summary>The last automatic backup runs; none from a node before version 1.3.0.</summary>
+    public IReadOnlyList<BackupRunReply> BackupRuns { get; init; } = [];
+
+    /// <summary>The host is the SPM, or is still handing that role over.</summary>
+    public bool Leads => Status.Role is Leading or "draining";
+
+    public IReadOnlyList<WarningReply> Warnings =>
+        Status.Ranked ?? [.. Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))];
 }

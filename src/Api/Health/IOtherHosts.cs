@@ -1,7 +1,7 @@
-namespace OvirtSpm.Api.Web;
+namespace OvirtSpm.Api.Health;
 
 /// <summary>
-/// Queries the other hosts with this host's identity instead of a user's, so that one query serves all viewers of the web UI.
+/// Queries the other hosts with this host's identity instead of a user's, so that one query can serve all users.
 /// </summary>
 interface IOtherHosts
 {

@@ -1,15 +1,20 @@
-namespace OvirtSpm.Api.Web;
+namespace OvirtSpm.Api.Health;
 
-/// <summary>The data source of the web UI: the pool as seen by the serving node.</summary>
-interface IWebSource
+/// <summary>The pool as one node sees it, for its health and its web UI.</summary>
+interface IPoolSource
 {
     Task<IReadOnlyList<HostReply>> HostsAsync();
 
-    /// <summary>Reads the metadata, all slots and all activation maps from the LUN.</summary>
-    Task<IReadOnlyList<VolumeReply>> VolumesAsync();
+    /// <inheritdoc cref="INodeService.KnownHosts"/>
+    IReadOnlyList<HostReply> KnownHosts();
 
-    /// <returns>The most recent events, newest last.</returns>
-    Task<IReadOnlyList<PoolEvent>> EventsAsync();
+    /// <inheritdoc cref="INodeService.HeldHostIdsAsync"/>
+    Task<IReadOnlySet<int>?> HeldHostIdsAsync();
+
+    /// <summary>Reads the metadata, all slots and all activation maps from the LUN.</summary>
+    Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request);
+
+    Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request);
 
     /// <summary>Returns this node's state, without I/O.</summary>
     HostReport Own();

@@ -89,6 +89,7 @@ static class ApiServer
         app.Use((context, next) => ChooseHostAsync(node, context, next));
         app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
         MapReading(app, node);
+        HealthRoutes.Map(app, node, settings);
         PoolRoutes.Map(app, node);
         MapLocal(app, node);
         MapHosts(app, node);

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using OvirtSpm.Api.Web;
+using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Http;
 

@@ -11,12 +11,13 @@ static class GuestTaskRoutes
         IGuestTasks Tasks() => node.GuestTasks ?? throw Refusal.Unsupported(LocalDomain.NoChains);
 
         app.MapGet("/v1/guest-tasks", Role.Viewer, () => node.GuestTasks?.List() ?? []);
-        app.MapPost("/v1/guest-tasks", Role.Operator, "{work} of '{guest|disks}'", (GuestWork work, HttpRequest http) =>
+        app.MapPost("/v1/guest-tasks", Role.Operator, "{work} of '{guest|disks}'", async (GuestWork work, HttpRequest http) =>
         {
             // These need an admin: a move accesses the other pool as root, and a migration sends the guest's memory to a given address.
             Access.Require(http.HttpContext, work is GuestWork.Move or GuestWork.Migrate { Via: not null } ? Role.Admin : Role.Operator, work);
-            return ApiServer.Audited(node, http,
-                $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs", Tasks().BeginAsync(work));
+            var names = await DiskNaming.ReadAsync(node, work.Disks ?? []);
+            var what = $"{work.Kind} of '{work.Guest ?? string.Join("', '", work.Disks ?? [])}' while the guest runs";
+            return await ApiServer.Audited(node, http, names.Apply(what), Tasks().BeginAsync(work));
         });
         app.MapGet("/v1/guest-tasks/{task}", Role.Viewer, (string task, double? wait) => Tasks().GetAsync(task, TaskRoutes.Wait(wait)));
         app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, "task cancel {task}", (string task, HttpRequest http) =>

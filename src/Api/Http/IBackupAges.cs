@@ -8,6 +8,12 @@ interface IBackupAges
     /// <param name="volumes">All volumes of the domain; other disks are forgotten.</param>
     IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes);
 
+    /// <summary>The last run of each selection and directory, newest first.</summary>
+    IReadOnlyList<BackupRunReply> Runs { get; }
+
+    /// <returns>The new <see cref="Runs"/>.</returns>
+    IReadOnlyList<BackupRunReply> Record(BackupRunReply run);
+
     IReadOnlyList<BackupLocation> Locations { get; }
 
     /// <summary>Replaces the entry for the same machine and path.</summary>

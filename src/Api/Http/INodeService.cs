@@ -38,6 +38,13 @@ interface INodeService : IStoragePool
 
     Task<IReadOnlyList<HostReply>> HostsAsync();
 
+    /// <summary>The hosts as they were last read, without I/O.</summary>
+    IReadOnlyList<HostReply> KnownHosts() => [];
+
+    /// <summary>Reads which host ids are held now, which the hosts' states show only after this node's next renewal.</summary>
+    /// <returns>Null on storage without host ids.</returns>
+    Task<IReadOnlySet<int>?> HeldHostIdsAsync() => Task.FromResult<IReadOnlySet<int>?>(null);
+
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false);
 

@@ -16,6 +16,9 @@ interface ITaskService
     /// <param name="wait">How long to wait for the task to finish before returning its state.</param>
     Task<TaskReply> GetAsync(string task, TimeSpan wait);
 
+    /// <summary>Records the job that a transfer is part of.</summary>
+    void SetPurpose(string task, string purpose);
+
     /// <summary>Requests the cancellation of a task. A finished task is not affected.</summary>
     TaskReply Cancel(string task);
 }

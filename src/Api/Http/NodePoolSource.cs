@@ -1,25 +1,30 @@
-using OvirtSpm.Api.Web;
+using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Supplies a node's data to its web UI.</summary>
+/// <summary>Supplies a node's data to its health checks and its web UI.</summary>
 /// <param name="others">Null if other hosts are not queried.</param>
-sealed class NodeWebSource(INodeService node, IOtherHosts? others, IDiskService? disks = null) : IWebSource
+sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService? disks = null) : IPoolSource
 {
-    const int LastEvents = 15;
-
     public Task<IReadOnlyList<HostReply>> HostsAsync() => node.HostsAsync();
 
-    public Task<IReadOnlyList<VolumeReply>> VolumesAsync() => node.AskAsync(new ListVolumesRequest());
+    public IReadOnlyList<HostReply> KnownHosts() => node.KnownHosts();
 
-    public Task<IReadOnlyList<PoolEvent>> EventsAsync() => node.AskAsync(new EventsRequest(Limit: LastEvents));
+    public Task<IReadOnlySet<int>?> HeldHostIdsAsync() => node.HeldHostIdsAsync();
+
+    public Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request) => node.AskAsync(request);
+
+    public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => node.AskAsync(request);
 
     public HostReport Own()
     {
         var status = node.Status();
         var spmTasks = status.Role == HostReport.Leading ? node.Tasks.List() : [];
         return new HostReport(
-            status, node.Guests(), [.. spmTasks, .. node.GuestTasks?.List() ?? [], .. disks?.Tasks ?? []], node.Backups?.Ages ?? []);
+            status, node.Guests(), [.. spmTasks, .. node.GuestTasks?.List() ?? [], .. disks?.Tasks ?? []], node.Backups?.Ages ?? [])
+        {
+            BackupRuns = node.Backups?.Runs ?? [],
+        };
     }
 
     public async Task<HostReport?> AskAsync(HostReply host)

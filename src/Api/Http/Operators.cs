@@ -35,7 +35,7 @@ static class Operators
     }
 
     /// <param name="reply">Supplies the full UUID if the user gave only a prefix; null for a task that has only started.</param>
-    public static void Note(IPoolHistory history, HttpRequest http, IPoolRequest request, object? reply = null)
+    public static void Note(IPoolHistory history, HttpRequest http, IPoolRequest request, DiskNaming names, object? reply = null)
     {
         var (volume, alias) = reply switch
         {
@@ -47,7 +47,8 @@ static class Operators
         // A drain sends one request per batch. Log only the last.
         if (reply is not DrainDeviceReply { MovedBytes: > 0 } && !IsHostsExtend(http, request))
         {
-            Note(history, http, IsStep(request) ? null : Describe(request, alias) ?? Audit.DescriptionOf(http.HttpContext), volume);
+            var what = IsStep(request) ? null : Describe(request, alias) ?? Audit.DescriptionOf(http.HttpContext);
+            Note(history, http, what is null ? null : names.Apply(what), volume);
         }
     }
 

@@ -10,7 +10,7 @@ static class PageRoutes
 {
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
-        var readings = new LiveReadings(new NodeWebSource(node, options.Others, options.Disks), TimeProvider.System);
+        var readings = new LiveReadings(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
         _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping).NoteDefects("recording the space history");
         app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
             LiveStream.SendAsync(http, readings, UserRow(http)));

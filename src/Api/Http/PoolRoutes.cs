@@ -139,10 +139,11 @@ static class PoolRoutes
         Operators.Announce(http, request);
         if (request is ITaskRequest work && TaskRoutes.IsAsync(http))
         {
-            return await TaskRoutes.BeginAsync(node, http, () =>
+            return await TaskRoutes.BeginAsync(node, http, async () =>
             {
+                var names = await DiskNaming.ReadAsync(node, request);
                 var begun = node.Tasks.Begin(work);
-                Operators.Note(node.History, http, request);
+                Operators.Note(node.History, http, request, names);
                 return begun;
             });
         }
@@ -150,8 +151,9 @@ static class PoolRoutes
         var activeHere = request is ExtendVolumeRequest { HostId: null } extend ? extend.Volume : null;
         return await ApiServer.AtLeaderAsync(node, http, async () =>
         {
+            var names = await DiskNaming.ReadAsync(node, request);
             var reply = await request.AskAsync(node);
-            Operators.Note(node.History, http, request, reply);
+            Operators.Note(node.History, http, request, names, reply);
             return reply;
         }, volumeActiveHere: activeHere);
     }

@@ -31,8 +31,8 @@ static class TaskRoutes
     public static bool IsAsync(HttpRequest http) => http.Headers["Prefer"].Any(value => value?.Contains("respond-async", StringComparison.OrdinalIgnoreCase) == true);
 
     /// <summary>Starts a task, and responds immediately with 202 and the task's URL.</summary>
-    public static Task<IResult> BeginAsync(INodeService node, HttpRequest http, Func<TaskReply> begin) => ApiServer.AtLeaderAsync(
-        node, http, () => Task.FromResult(begin()), task => Results.Accepted($"/v1/tasks/{task.Task}", task));
+    public static Task<IResult> BeginAsync(INodeService node, HttpRequest http, Func<Task<TaskReply>> begin) => ApiServer.AtLeaderAsync(
+        node, http, begin, task => Results.Accepted($"/v1/tasks/{task.Task}", task));
 
     public static TimeSpan Wait(double? seconds) => seconds is null or (>= 0 and <= 3600)
         ? TimeSpan.FromSeconds(seconds ?? 0)

@@ -19,11 +19,11 @@ static class TransferRoutes
     public static void Map(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
-            (UploadRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(
-                node, http, () => ApiServer.Audited(node, http, node.Transfers.BeginUploadAsync(request)), Created));
+            (UploadRequest request, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request)), Created));
         app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, "volume export '{volume}'",
-            (string volume, string? request, string? since, HttpRequest http) => ApiServer.AtLeaderAsync(
-                node, http, () => ApiServer.Audited(node, http, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
+            (string volume, string? request, string? since, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));
         app.MapGet("/v1/transfers/{transfer}", Role.Mover, (string transfer, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Transfers.Get(transfer))));
         app.MapPost("/v1/transfers/{transfer}/finish", Role.Mover, "finish transfer {transfer}", (string transfer, HttpRequest http) =>
@@ -43,6 +43,20 @@ static class TransferRoutes
             (string transfer, string? ranges, HttpContext http) => ApiServer.AtLeaderAsync(
                 node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http), _ => Results.Empty));
         MoveRoutes.Map(app, node);
+    }
+
+    static async Task<TransferReply> BeginAsync(INodeService node, HttpRequest http, string? purpose, Task<TransferReply> beginning)
+    {
+        var transfer = await beginning;
+        var what = Audit.DescriptionOf(http.HttpContext);
+        if (purpose is "backup" or "restore")
+        {
+            node.Tasks.SetPurpose(transfer.Transfer, purpose);
+            what += $" for a {purpose}";
+        }
+        var names = await DiskNaming.ReadAsync(node, http.RouteValues["volume"] as string);
+        Operators.Note(node.History, http, what is null ? null : names.Apply(what));
+        return transfer;
     }
 
     static IResult Created(TransferReply reply) => Results.Created($"/v1/transfers/{reply.Transfer}", reply);

@@ -34,6 +34,8 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
             (request as CreateVolumeRequest)?.Alias);
     }
 
+    public void SetPurpose(string task, string purpose) => board.SetPurpose(task, purpose);
+
     async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
     {
         await using var source = await RemoteMoveSource.OpenAsync(asked.From, ids, clock, token: asked.Token);

@@ -53,6 +53,18 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
         }
     }
 
+    /// <inheritdoc cref="ITaskService.SetPurpose"/>
+    public void SetPurpose(string id, string purpose)
+    {
+        lock (gate)
+        {
+            if (entries.TryGetValue(id, out var entry))
+            {
+                entry.Status = entry.Status with { Purpose = purpose };
+            }
+        }
+    }
+
     /// <summary>Completes when the task has finished, or immediately if it does not exist.</summary>
     public Task EndOf(string id)
     {
@@ -139,7 +151,8 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
         {
             lock (board.gate)
             {
-                Status = Status.At(value);
+                var next = Status.At(value);
+                Status = next.Progress > Status.Progress ? next with { Progressed = board.clock.GetUtcNow() } : next;
             }
         }
     }

@@ -18,6 +18,10 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public DateTimeOffset? Started { get; init; }
 
+    public string? Purpose { get; init; }
+
+    public DateTimeOffset? Progressed { get; init; }
+
     public DateTimeOffset? Ended { get; init; }
 
     public bool HasEnded => State is "done" or "failed" or "cancelled";
@@ -41,5 +45,8 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public TaskReply Reply() => new(
         Id, Kind, Volume, State, Math.Round(Progress, 4), !HasEnded && WhyNotCancelled is null, Error?.Message, Error?.Code.ToString(),
-        Result, Deleted, Reason: Error?.Reason) { Name = Name, Started = Started, Ended = Ended };
+        Result, Deleted, Reason: Error?.Reason)
+    {
+        Name = Name, Purpose = Purpose, Started = Started, Progressed = HasEnded ? null : Progressed ?? Started, Ended = Ended,
+    };
 }

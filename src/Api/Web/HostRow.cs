@@ -1,3 +1,5 @@
+using OvirtSpm.Api.Health;
+
 namespace OvirtSpm.Api.Web;
 
 /// <param name="Since">Whole seconds since the last observed lease renewal; null while renewals are on time.</param>
@@ -22,7 +24,7 @@ sealed record HostRow(
     }
 
     /// <returns>Null as long as the next renewal is not late.</returns>
-    public static double? Late(double? silentSeconds, StatusReply own) => silentSeconds > LateTimeouts * own.IoTimeoutSeconds ? Whole(silentSeconds) : null;
+    static double? Late(double? silentSeconds, StatusReply own) => silentSeconds > LateTimeouts * own.IoTimeoutSeconds ? Whole(silentSeconds) : null;
 
     static double? Whole(double? seconds) => seconds is { } exact ? Math.Floor(exact) : null;
 }

@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Web;
 
 /// <summary>Polls the pool for the web UI. All viewers share the results, and polling stops when there are none.</summary>
-sealed class LiveReadings(IWebSource pool, TimeProvider clock)
+sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
 {
     /// <summary>This node's state comes from memory, so it can be polled often enough to show disks growing.</summary>
     static readonly TimeSpan OwnInterval = TimeSpan.FromSeconds(1);
@@ -28,8 +29,10 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
     /// <summary>Caps the pause, because one read that hung does not predict the next.</summary>
     static readonly TimeSpan LongestVolumesPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>A host or a LUN that takes longer than this is shown as unresponsive.</summary>
+    /// <summary>A LUN that takes longer than this is shown as unresponsive.</summary>
     static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
+
+    static readonly EventsRequest LastEvents = new(Limit: 15);
 
     const int AskedAtOnce = 8;
 
@@ -37,7 +40,7 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
     readonly ConcurrentDictionary<int, HostAnswer> answers = [];
     readonly ConcurrentDictionary<string, string> troubles = [];
     IReadOnlyList<HostReply>? hosts;
-    VolumeNames names = VolumeNames.None;
+    DiskIndex? disks;
     TaskCompletionSource drawn = new();
     CancellationTokenSource? reading;
     long volumesNext;
@@ -93,8 +96,7 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
         RepeatAsync("this node", () => OwnInterval, AwaitHostsAsync, stop),
         RepeatAsync("the SPM", () => LeaderInterval, () => AskAsync(host => host.Role == "spm", stop), stop),
         RepeatAsync("other hosts", () => OthersInterval, () => AskAsync(host => host.Role != "spm", stop), stop),
-        RepeatAsync(
-            "the events", () => RecordsInterval, async () => Rows.Put("events", await OfLunAsync("the events", pool.EventsAsync())), stop),
+        RepeatAsync("the events", () => RecordsInterval, ReadEventsAsync, stop),
         RepeatVolumesAsync(stop));
 
     async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
@@ -170,7 +172,8 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
             var own = pool.Own();
             self = own.Status.HostId;
             answers[self] = new HostAnswer(own, null);
-            PoolPicture.Draw(Rows, own.Status, hosts, answers, troubles, names);
+            var answered = answers.ToDictionary();
+            PoolPicture.Draw(Rows, new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() });
             Rows.Put("history", Space.Samples);
         }
         drawn.TrySetResult();
@@ -186,24 +189,23 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
             {
                 return;
             }
-            if (host.State is not ("live" or "unknown") || host.Kind != "node" || host.Url is not { Length: > 0 })
+            if (await HostAnswer.AskAsync(pool, host, clock) is not { } answer)
             {
                 answers.TryRemove(host.HostId, out var _);
                 return;
             }
-            try
-            {
-                if (await pool.AskAsync(host).WaitAsync(ReadTimeout, clock, CancellationToken.None) is { } report)
-                {
-                    answers[host.HostId] = new HostAnswer(report, null);
-                }
-            }
-            catch (Exception silent) when (silent is Refusal or TimeoutException)
-            {
-                answers[host.HostId] = new HostAnswer(
-                    null, silent is Refusal ? silent.Message : $"no answer within {ReadTimeout.TotalSeconds:0} s");
-            }
+            answers[host.HostId] = answer with { HasLeft = answer.Report is null && await HasLeftAsync(host) };
         });
+    }
+
+    async Task<bool> HasLeftAsync(HostReply host) =>
+        await OfLunAsync("the hosts", pool.HeldHostIdsAsync()) is { } held && !held.Contains(host.HostId);
+
+    async Task ReadEventsAsync()
+    {
+        var events = await OfLunAsync("the events", pool.EventsAsync(LastEvents));
+        var names = disks?.Names ?? VolumeNames.None;
+        Rows.Put("events", events.Select(one => one with { Text = names.Apply(one.Text) }).ToList());
     }
 
     async Task ReadVolumesAsync()
@@ -211,8 +213,8 @@ sealed class LiveReadings(IWebSource pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync());
-            names = new VolumeNames(volumes);
+            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync(new ListVolumesRequest()));
+            disks = new DiskIndex(volumes);
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }
         finally

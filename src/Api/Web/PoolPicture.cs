@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Health;
 using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Api.Web;
@@ -7,29 +8,23 @@ static class PoolPicture
 {
     const int ShownFinishedTasks = 20;
 
-    /// <param name="own">The status of the node that serves the web UI.</param>
-    /// <param name="troubles">What could not be read, and why.</param>
-    public static void Draw(
-        LiveRows rows, StatusReply own, IReadOnlyList<HostReply> hosts, IReadOnlyDictionary<int, HostAnswer> answers,
-        IReadOnlyDictionary<string, string> troubles, VolumeNames names)
+    public static void Draw(LiveRows rows, PoolState pool)
     {
+        var (own, hosts, answers) = (pool.Own.Status, pool.Hosts, pool.Answers);
         var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
             .OrderBy(report => report.Status.HostId).ToList();
         var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
-        rows.Put("node", new NodeRow(
-            own.Domain, own.Name, own.Role, own.LeaderId, own.LeaderName, HostRow.Late(own.LeaderSilentSeconds, own),
-            own.FailoverBoundSeconds,
-            own.Kind));
-        rows.Put("warnings", WarningsOf(reports, troubles));
+        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind));
+        rows.Put("health", ProblemList.Of(pool));
         rows.Put("hosts", hosts.Where(OfflineHostIds.IsListed)
             .Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
         rows.Put("guests",
             reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
             guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError,
-            [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, disk.Why))])))));
+            [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, CauseOf(disk, pool.Names)))])))));
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
-        rows.Put("tasks", Tasks(reports, names));
+        rows.Put("tasks", Tasks(reports, pool.Names));
         rows.Put("backups", Backups(reports));
         if (leader is not null)
         {
@@ -39,10 +34,11 @@ static class PoolPicture
 
     static List<TaskRow> Tasks(List<HostReport> reports, VolumeNames names)
     {
-        var tasks = TaskList.InOrder(reports.SelectMany(report => report.Tasks)).DistinctBy(task => task.Task).ToList();
+        var whole = TaskList.WithoutSteps([.. reports.SelectMany(report => report.Tasks)], names);
+        var tasks = TaskList.InOrder(whole).DistinctBy(task => task.Task).ToList();
         return [.. tasks.Take(tasks.Count(task => !task.HasEnded) + ShownFinishedTasks).Select(task => new TaskRow(
-            task.Task, task.Kind, TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel, task.Error,
-            task.Guest?.Waits ?? task.Details?.Waits, task.Started, task.Ended, task.Volume))];
+            task.Task, TaskList.KindOf(task), TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel,
+            task.Error is { } error ? names.Apply(error) : null, task.Guest?.Waits ?? task.Details?.Waits, task.Started, task.Ended, task.Volume))];
     }
 
     /// <summary>The newest backup of each disk, whichever host made it.</summary>
@@ -50,17 +46,8 @@ static class PoolPicture
         .OrderBy(age => age.NeverSucceeded == true).ThenByDescending(age => age.Since).DistinctBy(age => age.Disk)
         .Select(age => (BackupRow.KeyOf(age.Disk), (object)new BackupRow(age.Since, age.NeverSucceeded)));
 
-    /// <summary>Lists each distinct warning once, with the hosts that report it.</summary>
-    static List<WarningRow> WarningsOf(List<HostReport> reports, IReadOnlyDictionary<string, string> troubles) =>
-    [
-        .. reports.SelectMany(
-            report => (report.Status.Ranked ?? [.. report.Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))])
-                .Select(warning => (warning, report.Status.Name)))
-            .GroupBy(entry => entry.warning, entry => entry.Name)
-            .Select(entry => new WarningRow(entry.Key.Text, entry.Key.Level, [.. entry.Distinct()])),
-        .. troubles.OrderBy(trouble => trouble.Key).Select(trouble => new WarningRow(
-            $"the web UI cannot show the current state of {trouble.Key}: {trouble.Value}", WarningReply.Care, [])),
-    ];
+    static string? CauseOf(GuestDiskReply disk, VolumeNames names) =>
+        disk.Why is { } why ? names.Apply(ExtendCause.Of(why, disk.Volume)) : null;
 
     /// <summary>
     /// The current sizes of active disks, from the hosts that serve them. The volume list is read from the LUN less often.
@@ -86,12 +73,7 @@ static class PoolPicture
     static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
 }
 
-/// <param name="Silent">Seconds since the SPM's last observed renewal; null while renewals are on time.</param>
-/// <param name="Bound">The upper bound on a failover, in seconds.</param>
-sealed record NodeRow(
-    string Domain, string Name, string Role, int? LeaderId, string? LeaderName, double? Silent, double Bound, string Kind);
-
-sealed record WarningRow(string Text, string Level, IReadOnlyList<string> Hosts);
+sealed record NodeRow(string Domain, string Name, string Role, string Kind);
 
 sealed record GuestRow(string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks);
 

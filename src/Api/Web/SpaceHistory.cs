@@ -1,7 +1,9 @@
+using OvirtSpm.Api.Health;
+
 namespace OvirtSpm.Api.Web;
 
 /// <summary>The pool's free space over the last day, in memory, for the graph in the web UI.</summary>
-sealed class SpaceHistory(IWebSource pool, TimeProvider clock)
+sealed class SpaceHistory(IPoolSource pool, TimeProvider clock)
 {
     const int MaxSamples = 288;
 

@@ -24,8 +24,13 @@ sealed class DefinitionUpkeep(
     /// <summary>The guest volumes that had no valid record in the last round.</summary>
     HashSet<Guid> missing = [];
 
-    public IEnumerable<WarningReply> Warnings => problems.Where(one => store.Seen.Any(guest => guest.Volume.Uuid == one.Key.Volume))
-        .Select(one => new WarningReply(one.Key.What == Edits ? WarningReply.Note : WarningReply.Bad, one.Value));
+    public IEnumerable<WarningReply> Warnings =>
+        from problem in problems
+        join guest in store.Seen on problem.Key.Volume equals guest.Volume.Uuid
+        select new WarningReply(problem.Key.What == Edits ? WarningReply.Note : WarningReply.Bad, problem.Value)
+        {
+            Code = problem.Key.What is Publishing or Blocked ? ProblemCode.GuestUnstartable : ProblemCode.Guest, Guest = guest.Name,
+        };
 
     string Heading => $"<!-- Generated from storage domain {host.Membership.ControlArea.Uuid}. To change it, register a copy. -->\n";
 

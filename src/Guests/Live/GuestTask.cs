@@ -7,6 +7,7 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 {
     readonly TaskCompletionSource<TaskReply> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     readonly DateTimeOffset started = clock.GetUtcNow();
+    long progressedTicks = clock.GetUtcNow().UtcTicks;
     volatile bool isCancelled, isFinished;
 
     public TaskNote Note { get; private set; } = note;
@@ -32,7 +33,18 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 
     public GuestProgress Status { get; set; } = new(note.Guest);
 
-    public double Progress { get; set => field = Math.Max(field, Math.Min(value, 1)); }
+    public double Progress
+    {
+        get;
+        set
+        {
+            if (Math.Min(value, 1) > field)
+            {
+                field = Math.Min(value, 1);
+                progressedTicks = clock.GetUtcNow().UtcTicks;
+            }
+        }
+    }
 
     /// <summary>The first error; later ones are ignored.</summary>
     public Refusal? Failure { get; set => field ??= value; }
@@ -79,11 +91,14 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 
     public TaskReply Reply() => Ended.IsCompleted ? Ended.Result
         : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true,
-            Guest: Status) { Started = started };
+            Guest: Status) { Started = started, Progressed = new DateTimeOffset(progressedTicks, TimeSpan.Zero) };
 
     public void End(VolumeReply? result, Refusal? why)
     {
-        var last = Reply() with { CanCancel = false, Ended = clock.GetUtcNow(), Guest = Status with { Waits = null, Exports = null } };
+        var last = Reply() with
+        {
+            CanCancel = false, Progressed = null, Ended = clock.GetUtcNow(), Guest = Status with { Waits = null, Exports = null },
+        };
         // Pass on only the defect reason. Clients retry on other reasons, which is safe only before a task has started.
         var reason = why?.Reason is Defects.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }

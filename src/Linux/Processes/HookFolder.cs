@@ -2,13 +2,15 @@ using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Runs the executables in the <c>before</c> and <c>after</c> directories as hooks, in name order.</summary>
+/// <summary>Runs the executables in the <c>before</c>, <c>after</c> and <c>health</c> directories as hooks, in name order.</summary>
 /// <param name="warn">Receives the failures of <c>after</c> hooks.</param>
-/// <param name="folder">The parent of both directories.</param>
+/// <param name="folder">The parent of these directories.</param>
 /// <param name="owner">The only user that may have write access to the hooks, because they run with this program's privileges.</param>
 sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder = HookFolder.DefaultFolder, uint owner = 0) : IHooks
 {
     public const string DefaultFolder = "/etc/spm/hooks.d";
+
+    const string Unchanged = "nothing was changed, because ";
 
     const UnixFileMode Executable = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute, Writable = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 
@@ -50,6 +52,28 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         }
     }
 
+    /// <returns>A sentence for each hook that has failed.</returns>
+    public async Task<IReadOnlyList<string>> HealthAsync(string argument, (string, string?)[] variables)
+    {
+        List<string> failures = [];
+        try
+        {
+            foreach (var hook in Find($"{folder}/health"))
+            {
+                if (await HookProcess.RunAsync(hook, argument, variables, clock, CancellationToken.None) is { } why)
+                {
+                    failures.Add($"The hook {hook} {why}");
+                }
+            }
+        }
+        catch (Refusal unfit)
+        {
+            failures.Add($"The hooks were not run: {unfit.Message.Replace(Unchanged, "", StringComparison.Ordinal)}");
+        }
+        failures.ForEach(warn);
+        return failures;
+    }
+
     IReadOnlyList<string> Find(string place)
     {
         if (!Directory.Exists(place))
@@ -72,12 +96,12 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
     {
         if (OwnDirectory.OwnerOf(path) is var has && has != owner)
         {
-            throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is owned by user "
+            throw Refusal.Conflict($"{Unchanged}hooks run with this program's privileges and {path} is owned by user "
                 + $"{has}: 'chown {(owner == 0 ? "root" : owner)} {Shell.Word(path)}', or remove it.");
         }
         if ((ModeOf(path) & Writable) != 0)
         {
-            throw Refusal.Conflict($"nothing was changed, because hooks run with this program's privileges and {path} is writable by "
+            throw Refusal.Conflict($"{Unchanged}hooks run with this program's privileges and {path} is writable by "
                 + $"others: 'chmod go-w {Shell.Word(path)}', or remove it.");
         }
     }

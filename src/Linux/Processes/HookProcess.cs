@@ -15,10 +15,20 @@ static class HookProcess
     const int MaxErrorChars = 4096;
 
     /// <returns>The failure, worded to follow "the hook NAME"; null on success.</returns>
-    public static async Task<string?> RunAsync(string hook, HookedChange change, TimeProvider clock, CancellationToken stop)
+    public static Task<string?> RunAsync(string hook, HookedChange change, TimeProvider clock, CancellationToken stop) => RunAsync(
+        hook, change.Verb,
+        [
+            ("SPM_VERB", change.Verb), ("SPM_DOMAIN", change.Domain), ("SPM_VOLUME", change.Volume ?? ""),
+            ("SPM_ALIAS", change.Alias ?? ""), ("SPM_PATH", change.Path ?? ""),
+        ],
+        clock, stop);
+
+    /// <returns>The failure, worded to follow "the hook NAME"; null on success.</returns>
+    public static async Task<string?> RunAsync(
+        string hook, string argument, (string, string?)[] variables, TimeProvider clock, CancellationToken stop)
     {
         // In its own session, the hook can be killed with its descendants, and Ctrl-C in the terminal does not reach it.
-        using var process = Start(["setsid", hook, change.Verb], change);
+        using var process = Start(["setsid", hook, argument], variables);
         if (process is null)
         {
             return "was not run: setsid is missing. Install util-linux.";
@@ -50,15 +60,11 @@ static class HookProcess
         _ = Native.kill(-process.Id, Native.SIGKILL);
     }
 
-    static Process? Start(string[] command, HookedChange change)
+    static Process? Start(string[] command, (string, string?)[] variables)
     {
         try
         {
-            return ProcessRunner.Start(command, failure: null, "/",
-            [
-                ("SPM_VERB", change.Verb), ("SPM_DOMAIN", change.Domain), ("SPM_VOLUME", change.Volume ?? ""),
-                ("SPM_ALIAS", change.Alias ?? ""), ("SPM_PATH", change.Path ?? ""),
-            ]);
+            return ProcessRunner.Start(command, failure: null, "/", variables);
         }
         catch (Win32Exception)
         {

@@ -170,6 +170,7 @@ sealed class HistoryQueue(
     /// <summary>Truncates the text fields, so that every event fits in one block.</summary>
     static PoolEvent Cut(PoolEvent happened) => happened with
     {
+        Problem = happened.Problem is { Code.Length: <= LongestName, Severity.Length: <= LongestName } mark ? mark : null,
         Number = null, Kind = Short(happened.Kind, LongestName)!, Text = Short(happened.Text, LongestText)!, Host = Short(happened.Host, LongestName),
         Volume = Short(happened.Volume, LongestName), Guest = Short(happened.Guest, LongestName), By = Short(happened.By, LongestName),
     };

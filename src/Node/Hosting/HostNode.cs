@@ -19,6 +19,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     ILeadingPool? termPool;
     ITerm? poolTerm;
     SeenHosts? hosts;
+    long? restartingSince = clock.GetTimestamp();
 
     public IControlArea ControlArea => membership.ControlArea;
 
@@ -83,6 +84,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>The guests that the previous node process watched have been restored.</summary>
     public bool HasGuests { get; private set; }
 
+    /// <inheritdoc cref="StatusReply.RestartingSeconds"/>
+    public TimeSpan? RestartingFor => restartingSince is { } since ? clock.GetElapsedTime(since) : null;
+
     public ILogger Log => log;
 
     public TimeProvider Clock => clock;
@@ -119,6 +123,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <exception cref="Refusal">The host id or name is in use, or the data on the LUN is damaged.</exception>
     public async Task RunAsync(Action joined, CancellationToken stop)
     {
+        using var stopping = stop.Register(() => restartingSince = clock.GetTimestamp());
         try
         {
             await RunToEndAsync(joined, stop);
@@ -211,6 +216,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             var dropping = DropUnmarkedAsync(stop).NoteDefects("closing unmarked volumes");
             if (first)
             {
+                restartingSince = stop.IsCancellationRequested ? restartingSince : null;
                 joined();
                 first = false;
             }

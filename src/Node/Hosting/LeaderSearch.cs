@@ -27,7 +27,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
             return new LeaderRoute.None(
                 role.WhyNotElected is { } why
                     ? $"there is currently no SPM, and this host is not a candidate: {why}."
-                    : "there is currently no SPM; one is being elected. Try again in a few seconds.",
+                    : $"there is currently no SPM; {Election(role, "one")}",
                 Soon: true);
         }
         if (seen.OwnerId == Self.HostId)
@@ -38,8 +38,7 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         if (membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Dead or HostState.Free })
         {
             return new LeaderRoute.None(
-                $"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; another is being elected. Try again "
-                + "in a few seconds.");
+                $"the SPM was {KnownHost.Label(seen.OwnerId, record?.Name)}, which is gone; {Election(role, "another")}");
         }
         var silence = SilenceOf(role, seen);
         return record switch
@@ -70,6 +69,10 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         && (LeadsBackHere(record) || IsOutOfReach(record))
         ? $"this host cannot get space for its guests: {OutOfReach(record)}" : null;
 
+    static string Election(SpmRole role, string which) => role.WhyNoSuccessor is { } why
+        ? $"no host can take over, because {why}."
+        : $"{which} is being elected. Try again in a few seconds.";
+
     bool LeadsBackHere(HostRecord spm) => address?.IsAnsweredHere(spm.Url) == true && !IsThisMachine(spm);
 
     static string OutOfReach(HostRecord spm) =>
@@ -82,7 +85,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
         var silent = clock.GetElapsedTime(0) - membership.Keeper?.Hosts.Find(seen.OwnerId)?.Since;
         return new(record?.Name, record?.Url ?? "", silent, membership.Timing.FailoverBound, record is not null && IsOutOfReach(record))
         {
-            MayBeDeposed = role.MayDepose,
+            MayBeDeposed = role.MayDepose && role.WhyNoSuccessor is null,
+            WhyNoSuccessor = role.WhyNoSuccessor,
         };
     }
 

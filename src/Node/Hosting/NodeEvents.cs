@@ -58,7 +58,8 @@ sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvi
 
     public static PoolEvent Of(TaskReply ended)
     {
-        var (name, why) = (ended.Result?.Alias ?? ended.Deleted?.Alias ?? ended.Volume, ended.Error is null ? "" : $": {ended.Error}");
-        return PoolEvent.Of(EventKind.TaskEnded, $"{ended.Kind} of '{name}' {ended.State}{why}") with { Volume = ended.Volume };
+        var name = ended.Result?.Alias ?? ended.Deleted?.Alias ?? ended.Name ?? ended.Volume;
+        var why = ended.Error is null ? "" : $": {ended.Error}";
+        return PoolEvent.Of(EventKind.TaskEnded, $"{TaskList.KindOf(ended)} of '{name}' {ended.State}{why}") with { Volume = ended.Volume };
     }
 }

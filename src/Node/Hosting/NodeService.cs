@@ -93,7 +93,12 @@ sealed class NodeService : INodeService
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
             Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed, LeaderMayBeDeposed: silence?.MayBeDeposed ?? false,
-            PendingUpgrades: GuestOperations?.Libvirt.Upgrades.Describe());
+            PendingUpgrades: GuestOperations?.Libvirt.Upgrades.Describe())
+        {
+            RestartingSeconds = node.RestartingFor is { } restarting ? Math.Round(restarting.TotalSeconds, 1) : null,
+            VacantSeconds = node.SpmRole?.VacantFor is { } vacant ? Math.Round(vacant.TotalSeconds, 1) : null,
+            WhyNoSuccessor = silence?.WhyNoSuccessor,
+        };
     }
 
     public async Task<StatusReply> ReadStatusAsync()
@@ -106,13 +111,21 @@ sealed class NodeService : INodeService
     {
         await node.Membership.RefreshRecordsAsync();
         var own = node.Membership.Identity.HostId;
-        return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 } table
-            ? [.. table.Where(host => host.Generation > 0 && !node.Membership.IsForgotten(host))
-                .Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor))]
+        return node.Membership.Keeper?.Hosts.Snapshot() is { Count: > 0 }
+            ? KnownHosts()
             // Before joining, this host has observed no renewals. List the held host ids, with an unknown state for all but its own.
             : [.. (await HostWatch.HeldAsync(ControlArea)).Where(holder => holder.IsReadable).Select(holder => Describe(
                 holder.HostId, $"{holder.Lease!.Resource}", holder.Lease.OwnerGeneration, holder.HostId == own && node.Membership.IsValid ? HostState.Live : HostState.Unknown, TimeSpan.Zero))];
     }
+
+    public IReadOnlyList<HostReply> KnownHosts() =>
+    [
+        .. (node.Membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Generation > 0 && !node.Membership.IsForgotten(host))
+            .Select(host => Describe(host.Id, $"{host.Name}", host.Generation, host.State, host.UnchangedFor)),
+    ];
+
+    public async Task<IReadOnlySet<int>?> HeldHostIdsAsync() =>
+        (await HostWatch.HeldAsync(ControlArea)).Select(holder => holder.HostId).ToHashSet();
 
     HostReply Describe(int id, string leaseName, ulong generation, HostState state, TimeSpan unchanged)
     {

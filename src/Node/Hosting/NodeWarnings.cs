@@ -4,7 +4,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>Collects the warnings about a node and its pool, each with a severity.</summary>
+/// <summary>Collects the warnings about a node and its pool, each with a severity and the code of its problem.</summary>
 static class NodeWarnings
 {
     const string Bad = WarningReply.Bad, Care = WarningReply.Care, Note = WarningReply.Note;
@@ -18,82 +18,88 @@ static class NodeWarnings
         var (watchdog, starved) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
         if (watchdog.IsUnsafe)
         {
-            Add(Care, "no watchdog: a write already queued when this host loses its lease may land late");
+            Add(ProblemCode.Watchdog, Care, "no watchdog: a write already queued when this host loses its lease may land late");
         }
         else if (node.Pool is not null && !watchdog.IsArmed)
         {
-            Add(Care, $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: see the node's log for the reason. "
+            Add(ProblemCode.Watchdog, Care,
+                $"the watchdog ({watchdog.Name}) is not armed although this host is SPM: see the node's log for the reason. "
                 + "A write already queued when this host hangs may land late");
         }
         if (node.SpmRole?.Term?.Fence is { Deposed: { } deposed } fence)
         {
             var generation = node.Membership.Keeper!.Hosts.Find(deposed)?.Generation ?? 0;
-            Add(Care,
+            Add(ProblemCode.InterimSpm, Care,
                 $"this host is the interim SPM until {KnownHost.Label(deposed, node.Membership.RecordOf(deposed, generation)?.Name)} has "
                 + $"stepped down or is proven dead ({fence.InterimOutlook}): thin volumes are extended, and other changes wait");
         }
-        Add(Bad, watchdog.PendingReset);
-        Add(Bad, watchdog.LateReset);
-        node.AccessWarnings.ToList().ForEach(opening => Add(Note, opening));
+        Add(ProblemCode.Watchdog, Bad, watchdog.PendingReset);
+        Add(ProblemCode.Watchdog, Bad, watchdog.LateReset);
+        node.AccessWarnings.ToList().ForEach(opening => Add(ProblemCode.Node, Note, opening));
         if (node.Counters.StaleWrites is > 0 and var stale)
         {
-            Add(Care, $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
+            Add(ProblemCode.LateWrite, Care,
+                $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
                 + "a host is hanging or its storage delays writes");
         }
-        Add(Bad, node.Reach?.Problem);
+        Add(ProblemCode.Unreachable, Bad, node.Reach?.Problem);
         if (node.StateProblem() is { } state)
         {
-            Add(Bad, $"{state}; until then, running guests are served, but attaching a disk can fail");
+            Add(ProblemCode.Node, Bad, $"{state}; until then, running guests are served, but attaching a disk can fail");
         }
         foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
         {
             var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            Add(Care, $"{KnownHost.Label(host, name)} holds its host id, but this host cannot reach it over the network: "
-                + "check its power, and the network between the two");
+            var text = $"{KnownHost.Label(host, name)} holds its host id, but this host cannot reach it over the network: "
+                + "check its power, and the network between the two";
+            warnings.Add(new WarningReply(Care, text) { Code = ProblemCode.Unreachable, HostId = host });
         }
-        starved.ToList().ForEach(guest => Add(Bad, guest));
-        Add(Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
-        Add(Note, node.RemoteAuth?.Problem);
-        warnings.AddRange(node.Volumes.Warnings);
-        warnings.AddRange(ofAttachments);
-        node.Guests.PauseWarnings.ToList().ForEach(paused => Add(Bad, paused));
+        starved.ToList().ForEach(guest => Add(ProblemCode.ExtendRefused, Bad, guest));
+        Add(ProblemCode.Unreachable, Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
+        Add(ProblemCode.Node, Note, node.RemoteAuth?.Problem);
+        warnings.AddRange(node.Volumes.Warnings.Select(warning => warning.OrCode(ProblemCode.Storage)));
+        warnings.AddRange(ofAttachments.Select(warning => warning.OrCode(ProblemCode.Guest)));
+        warnings.AddRange(node.Guests.PauseWarnings);
         foreach (var (asked, watch) in node.Guests.Watches())
         {
-            Add(Care, watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null);
+            var unwatched = watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null;
+            Add(ProblemCode.Guest, Care, unwatched, asked.Name);
             // An overlay on a read-only volume is harmless: the guest's writes were never meant to reach the pool.
             foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
                 .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
             {
-                Add(Bad, $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
-                    + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'");
+                Add(ProblemCode.Guest, Bad,
+                    $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
+                    + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'",
+                    asked.Name);
             }
         }
-        Add(Note, node.SleepWatch?.Problem);
+        Add(ProblemCode.Node, Note, node.SleepWatch?.Problem);
         if (space is { } now && node.Space is { } monitor)
         {
-            Add(monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
+            Add(ProblemCode.Space, monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
         }
-        (node.Pool?.Warnings ?? node.Volumes.FragmentedDisks).ToList().ForEach(warning => Add(Care, warning));
+        warnings.AddRange(node.Pool?.Warnings ?? VolumeWarnings.Ranked(node.Volumes.FragmentedDisks));
         if (node.Membership.Keeper?.Hosts.Snapshot()
                 .Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0 && !node.Membership.IsForgotten(host)) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))
         {
-            Add(Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
+            Add(ProblemCode.Node, Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
                 + "'spm host forget' releases the id of a host that was removed");
         }
         if (space is { Rules.Wrong: { Count: > 0 } wrong })
         {
-            Add(Care,
+            Add(ProblemCode.Storage, Care,
                 $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' rewrites them");
         }
-        (node.SpmRole?.Problems ?? []).ToList().ForEach(problem => Add(Care, problem));
+        warnings.AddRange(node.SpmRole?.Warnings ?? []);
         return warnings;
 
-        void Add(string level, string? text)
+        void Add(string code, string level, string? text, string? guest = null)
         {
             if (text is not null)
             {
-                warnings.Add(new WarningReply(level, text));
+                warnings.Add(new WarningReply(level, text) { Code = code, Guest = guest });
             }
         }
     }

@@ -96,6 +96,7 @@ public sealed class NodeMetrics : IDisposable
             + "the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
         meter.CreateObservableGauge("spm_device_paths", ObservePaths, null,
             "Paths from this host to a multipath device of the domain, by state.");
+        ProblemMetric.Add(meter, () => Health?.Invoke());
         meter.CreateObservableGauge("spm_role", ObserveRole, null, "1 for this node's current role, 0 for the others.");
     }
 
@@ -136,6 +137,9 @@ public sealed class NodeMetrics : IDisposable
         get => readings;
         set => readings = value;
     }
+
+    /// <summary>The source of <c>spm_problems</c>.</summary>
+    public Func<HealthReply?>? Health { get; set; }
 
     // R1: a commit is counted only if its last flush completed before the deadline.
     public void Committed(TimeSpan took, int requests)

@@ -11,13 +11,14 @@ sealed class RoleProblems(TimeProvider clock, ILogger log)
     readonly Lock gate = new();
     readonly Dictionary<RoleProblem, (string Text, TimeSpan Until)> known = [];
 
-    public IReadOnlyList<string> Current
+    public IReadOnlyList<WarningReply> Current
     {
         get
         {
             lock (gate)
             {
-                return [.. known.OrderBy(one => one.Key).Where(one => Now < one.Value.Until).Select(one => one.Value.Text)];
+                var lasting = known.OrderBy(one => one.Key).Where(one => Now < one.Value.Until);
+                return [.. lasting.Select(one => new WarningReply(WarningReply.Care, one.Value.Text) { Code = CodeOf(one.Key) })];
             }
         }
     }
@@ -46,6 +47,14 @@ sealed class RoleProblems(TimeProvider clock, ILogger log)
             known.Clear();
         }
     }
+
+    static string CodeOf(RoleProblem kind) => kind switch
+    {
+        RoleProblem.Silence => ProblemCode.NoSpm,
+        RoleProblem.Network => ProblemCode.Unreachable,
+        RoleProblem.Records => ProblemCode.Storage,
+        _ => ProblemCode.Election,
+    };
 
     void Put(RoleProblem kind, string? problem, TimeSpan until)
     {

@@ -45,7 +45,20 @@ sealed partial class SpmRole(
     public Task NextLeader => replaced.Task;
 
     /// <summary>The current warnings about the election and the role.</summary>
-    public IReadOnlyList<string> Problems => problems.Current;
+    public IReadOnlyList<WarningReply> Warnings => problems.Current;
+
+    /// <summary>For how long this host has seen the SPM lease available; null while it is held.</summary>
+    public TimeSpan? VacantFor => Role is RoleName.Following or RoleName.Campaigning ? Now - couldSince?.At : null;
+
+    /// <summary>Why no host may replace the SPM, with the remedy; null if one may.</summary>
+    public string? WhyNoSuccessor
+    {
+        get
+        {
+            var hasCandidate = succession?.Candidates().Any(other => other.Host != Leader?.OwnerId) == true;
+            return membership.Preferences.Maintenance && !hasCandidate ? NoSuccessor.Explain([membership.Identity.Name]) : null;
+        }
+    }
 
     /// <summary>Why this host cannot campaign: the lease is unreadable, or another program holds a host id (R23). Null otherwise.</summary>
     public string? WhyNotElected { get; private set; }
@@ -204,12 +217,18 @@ sealed partial class SpmRole(
     /// <summary>
     /// Warns of an SPM that has stopped renewing. It renews every 2 T + 0.5 s, and this host may notice that one interval later.
     /// </summary>
-    string? Silence(LeaderView seen) => IsHeldByOther(seen) && IsRenewalOverdue(seen)
-        ? $"the SPM, {KnownHost.Label(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name)}, does not renew its lease: "
-            + $"another host takes over once it is proven dead, at most "
-            + $"{membership.ControlArea.Timing.FailoverBound.TotalSeconds:0.#} s after "
-            + "its last renewal"
-        : null;
+    string? Silence(LeaderView seen)
+    {
+        if (!IsHeldByOther(seen) || !IsRenewalOverdue(seen))
+        {
+            return null;
+        }
+        var spm = KnownHost.Label(seen.OwnerId, membership.RecordOf(seen.OwnerId, seen.Generation)?.Name);
+        var bound = membership.ControlArea.Timing.FailoverBound.TotalSeconds;
+        var outlook = WhyNoSuccessor is { } why ? $"no host can take over, because {why}"
+            : $"another host takes over once it is proven dead, at most {bound:0.#} s after its last renewal";
+        return $"the SPM, {spm}, does not renew its lease: {outlook}";
+    }
 
     bool IsHeldByOther(LeaderView seen) => seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId;
 

@@ -144,14 +144,15 @@ static class ActivationVerbs
         {
             if (parsed.Location(domain) is { } place)
             {
-                VolumeOutput.PrintOne(
+                VolumeOutput.PrintDeactivated(
                     await StorageKinds.Local(place, NeedsNode).DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force), stop),
                     parsed.GetValue(json));
                 return;
             }
             await using var node = await NodeAt(parsed);
             await LoopDisk.DetachAsync(node, parsed.GetValue(reference)!);
-            VolumeOutput.PrintOne(await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
+            VolumeOutput.PrintDeactivated(
+                await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
         });
         return command.In(DomainScope.OfSource(reference, parsed => !parsed.GetValue(force)));
     }

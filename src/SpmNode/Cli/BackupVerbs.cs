@@ -35,6 +35,7 @@ static class BackupVerbs
     {
         Description = "accept a directory that was replaced or emptied since the last backup",
     };
+    static readonly Option<bool> existing = new("--existing") { Description = "fail if the directory does not exist, instead of creating it" };
     static readonly Option<bool> skipVerify = new("--skip-verify")
     {
         Description = "do not read the earlier backups that an increment is based on",
@@ -67,8 +68,8 @@ static class BackupVerbs
         guest.Description = "all disks in the pool that this guest writes to; a libvirt guest may be stopped";
         var command = new Command("backup", "Take a point-in-time backup, full or incremental, of disks or guests.")
         {
-            disks, guest, all, exclude, to, newDirectory, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce, socket,
-            compress, speed, on, url, json,
+            disks, guest, all, exclude, to, newDirectory, existing, auto, keep, fullEvery, skipVerify, serve, checkpoint, since, quiesce,
+            socket, compress, speed, on, url, json,
         };
         command.SetAction(async (parsed, stop) =>
         {
@@ -85,6 +86,7 @@ static class BackupVerbs
                 Excluded = [.. (parsed.GetValue(exclude) ?? []).Select(pattern => pattern.Trim())],
                 On = parsed.GetValue(on),
                 IsNewDirectory = parsed.GetValue(newDirectory),
+                NeedsDirectory = parsed.GetValue(existing),
                 VerifiesChains = !parsed.GetValue(skipVerify),
                 Writer = WriterOf(parsed),
             };

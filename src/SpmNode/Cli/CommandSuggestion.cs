@@ -24,6 +24,10 @@ static class CommandSuggestion
     public static string For(string typed, CommandResult group)
     {
         var word = typed.Trim().ToLowerInvariant();
+        if ((group.Command.Name, word) is ("guest", "stop" or "shutdown" or "poweroff"))
+        {
+            return " A guest is stopped by what runs it, as with 'virsh shutdown GUEST'.";
+        }
         var here = group.Command.Subcommands.Where(one => !one.Hidden).Select(one => one.Name).ToList();
         string[] words = [word, .. sameMeaning.Select(line => line.Split(' ')).FirstOrDefault(line => line.Contains(word)) ?? []];
         string? Elsewhere(string name) => string.Join("' or '", Verb.All(Root(group)).Where(verb => verb.Command.Name == name)

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm doctor</c>: checks this host's configuration and storage, and suggests fixes.</summary>
 static class DoctorVerb
 {
-    static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(25);
 
     public static Command Create()
     {
@@ -36,13 +36,17 @@ static class DoctorVerb
                         "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
             }
             // The node's warnings may duplicate the findings above.
-            findings.AddRange((await PoolCheck.RunAsync(node)).Where(one => !findings.Exists(known => known.Text == one.Text)).ToList());
+            var ofPool = await PoolCheck.RunAsync(node);
+            findings.AddRange([.. ofPool.Where(one => !findings.Exists(known => !known.Ok && Repeats(one, known)))]);
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
         });
         // The checks have their own timeouts.
         return command.In(parsed =>
             parsed.GetValue(config) is null ? new DomainScope.Concurrent(Timeout.InfiniteTimeSpan) : DomainScope.Home);
     }
+
+    /// <summary>A node's warning begins with the name of its host.</summary>
+    static bool Repeats(Finding ofPool, Finding ofHost) => ofPool.Text.EndsWith(ofHost.Text, StringComparison.Ordinal);
 
     static async Task<bool> AnswersAsync(NodeClient node)
     {

@@ -37,7 +37,7 @@ static class EventsVerb
             var events = await pool.AskAsync(asked, stop: stop);
             if (!parsed.GetValue(follow))
             {
-                Print(events, parsed.GetValue(json));
+                await PrintAsync(pool, events, parsed.GetValue(json));
                 if (asked.Limit is null && events.Count >= EventsRequest.DefaultLimit)
                 {
                     await Console.Error.WriteLineAsync(
@@ -58,6 +58,7 @@ static class EventsVerb
         string? problem = null;
         while (true)
         {
+            var names = json ? VolumeNames.None : await NameLookup.ForAsync(pool, events.Select(one => one.Text));
             // Skip unnumbered events: a later poll returns them once they are recorded.
             foreach (var one in events.Where(one => one.Number is not null))
             {
@@ -68,7 +69,8 @@ static class EventsVerb
                 }
                 else
                 {
-                    Console.Out.WriteLine(string.Join("  ", Array.ConvertAll(EventRows.Of(one), PlainText.Line)).TrimEnd());
+                    var row = EventRows.Of(one with { Text = names.Apply(one.Text) });
+                    Console.Out.WriteLine(string.Join("  ", Array.ConvertAll(row, PlainText.Line)).TrimEnd());
                 }
             }
             try
@@ -101,14 +103,15 @@ static class EventsVerb
         }
     }
 
-    static void Print(IReadOnlyList<PoolEvent> events, bool json)
+    static async Task PrintAsync(IStoragePool pool, IReadOnlyList<PoolEvent> events, bool json)
     {
         if (json)
         {
             Output.WriteJson(events);
             return;
         }
-        Output.WriteTable(EventRows.Columns, EventRows.Of(events));
+        var names = await NameLookup.ForAsync(pool, events.Select(one => one.Text));
+        Output.WriteTable(EventRows.Columns, EventRows.Of(events.Select(one => one with { Text = names.Apply(one.Text) })));
     }
 
     static string? Kind(string? given) => given is null || EventKind.All.Contains(given)

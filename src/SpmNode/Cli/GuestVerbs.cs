@@ -2,7 +2,6 @@ using System.CommandLine;
 using OvirtSpm.Guests;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
-using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -53,19 +52,21 @@ static class GuestVerbs
 
     static Command List()
     {
-        var all = new Option<bool>("--all") { Description = "list the registered guests too, running or not, with their last host" };
+        var all = new Option<bool>("--all") { Description = "list the guests of all hosts, and the registered ones that are stopped" };
         var command = new Command("list", "List the guests that a node watches.") { all, on, url, json };
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
             if (parsed.GetValue(all))
             {
-                await DefinitionVerbs.ListAsync(node, parsed.GetValue(json));
+                await GuestList.PrintAsync(node, parsed.GetValue(json));
                 return;
             }
             await PrintAsync(parsed, node, await node.GuestsAsync());
         });
-        return command.In(parsed => parsed.GetValue(all) ? new DomainScope.Concurrent(DomainQuery.ScanTimeout) : DomainScope.All);
+        return command.In(parsed => parsed.GetValue(all)
+            ? new DomainScope.WholeHost(route => GuestList.PrintAsync(route, parsed.GetValue(on), parsed.GetValue(json)))
+            : DomainScope.All);
     }
 
     static Command Forget()
@@ -76,7 +77,8 @@ static class GuestVerbs
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
-            await PrintAsync(parsed, node, await node.ForgetGuestAsync(parsed.GetValue(name)!));
+            var left = await node.ForgetGuestAsync(parsed.GetValue(name)!);
+            Output.Print(parsed.GetValue(json), left, PlainText.Line($"guest '{parsed.GetValue(name)}' is no longer watched"));
         });
         return command.In(parsed => new DomainScope.OfGuest(parsed.GetValue(name)!));
     }

@@ -32,18 +32,21 @@ static class NodeCommands
         {
             await using var node = await At(parsed);
             var status = await node.StatusAsync();
+            var judging = PoolHealth.ReadAsync(node, status);
             if (parsed.GetValue(json))
             {
-                Output.WriteJson(status);
+                Output.WriteJson(status with { Health = await judging });
                 return;
             }
+            var naming = status.Active is [] ? Task.FromResult(VolumeNames.None) : NameLookup.ReadAsync(node);
             if (LocalDomain.Is(status.Kind))
             {
                 Output.WriteTable(["", ""],
                 [
                     ["domain", $"{status.Domain}, {status.Kind}"], ["host", status.Name], ["address", status.Url ?? ""], ["role",
                         "owner: the domain is local to this host"],
-                    .. status.Space is { } disk ? SpaceVerb.Rows(disk) : [], .. Active(status), .. status.Warnings.Select(w => new[] { "warning", w }),
+                    .. status.Space is { } disk ? SpaceVerb.Rows(disk) : [], .. Active(status, await naming),
+                    .. Problems(await judging, status),
                 ]);
                 return;
             }
@@ -69,11 +72,11 @@ static class NodeCommands
                     + $"{string.Join(", ", lun.Paths.Select(path => path.Usable ? path.Name : path.Name + " failed"))}; with no path left, "
                     + $"I/O is queued {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for an unknown time")}" }),
                 ["commits", $"{status.Commits}, containing {status.CommittedRequests} requests"],
-                .. Active(status),
+                .. Active(status, await naming),
                 .. domain is { Space.Takeover: not null, HasOpenTerm: false } && status.LeaderId is not null
                     ? [["warning", "quick takeover is suspended: the SPM runs an earlier release, or has yet to start a new term"]]
                     : Array.Empty<string[]>(),
-                .. status.Warnings.Select(w => new[] { "warning", w }),
+                .. Problems(await judging, status),
             ]);
         });
         return command.In(parsed =>
@@ -95,8 +98,15 @@ static class NodeCommands
         }
     }
 
-    static IEnumerable<string[]> Active(StatusReply status) =>
-        status.Active.Select(a => new[] { a.ReadOnly ? "active, read-only" : "active", $"{a.Volume} {SizeText.Format(a.AllocatedBytes)} of {SizeText.Format(a.MaximumBytes)}, {a.Socket}" });
+    static IEnumerable<string[]> Active(StatusReply status, VolumeNames names) => status.Active.Select(active => new[]
+    {
+        active.ReadOnly ? "active, read-only" : "active",
+        $"{active.Volume} {SizeText.Format(active.AllocatedBytes)} of {SizeText.Format(active.MaximumBytes)}, {active.Socket}"
+            + (names.Find(active.Volume) is { } name ? $" ('{name}')" : ""),
+    });
+
+    static IEnumerable<string[]> Problems(HealthReply health, StatusReply status) =>
+        health.Problems.Select(problem => new[] { PoolHealth.IsWarning(problem, status) ? "warning" : "note", problem.Text });
 
     /// <summary>The role as 'spm host list' names it, followed by the node's state.</summary>
     static string Role(string role) => role switch { "leading" => "SPM (leading)", "following" => "HSM (following)", _ => role };
@@ -105,9 +115,9 @@ static class NodeCommands
     /// Describes an overdue SPM renewal. Renewals are 2 T + 0.5 s apart, and another host may take as long again to read one.
     /// </summary>
     static string Silence(StatusReply status) => status.LeaderSilentSeconds is { } silent && silent > (4 * status.IoTimeoutSeconds) + 2
-        ? $"; unresponsive for {silent:0} s: if it is dead, another host takes over within "
-            + $"{Math.Max(status.FailoverBoundSeconds - silent, 0):0} s"
+        ? $"; unresponsive for {silent:0} s"
         : "";
 
-    static Task<NodeClient> At(ParseResult parsed) => CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(10)).OnAsync(parsed.GetValue(on));
+    static Task<NodeClient> At(ParseResult parsed) =>
+        CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(10)).OnAsync(parsed.GetValue(on));
 }

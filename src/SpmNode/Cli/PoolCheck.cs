@@ -1,46 +1,73 @@
+using OvirtSpm.SpmNode.Domains;
+
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary>Checks the status that this host's node reports for itself and the other hosts.</summary>
+/// <summary>The findings of <c>spm doctor</c> about the pool: its problems, and what is in order.</summary>
 static class PoolCheck
 {
-    /// <summary>The tolerated clock skew. Event timestamps and token expiry depend on each host's own clock.</summary>
-    static readonly TimeSpan ClockLimit = TimeSpan.FromSeconds(5);
-
     public static async Task<IReadOnlyList<Finding>> RunAsync(NodeClient node)
     {
         StatusReply status;
-        IReadOnlyList<HostReply> hosts;
         try
         {
-            (status, hosts) = (await node.StatusAsync(), await node.HostsAsync());
+            status = await node.StatusAsync();
         }
         catch (Refusal silent)
         {
             return [Finding.Wrong("node", silent.Message)];
         }
+        var problems = (await PoolHealth.ReadAsync(node, status)).Problems;
+        var findings = problems.Select(problem => new Finding(!PoolHealth.IsWarning(problem, status), PlaceOf(problem), problem.Text));
+        if (problems.Any(problem => problem.Code == ProblemCode.Unchecked && problem.Hosts.Contains(status.Name)))
+        {
+            // Further requests would wait for the storage again.
+            return [.. findings];
+        }
         var advice = await ShortPrefixesAsync(node);
         if (LocalDomain.Is(status.Kind))
         {
-            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. advice,
-                .. status.Warnings.Select(warning => Finding.Wrong("node", warning))];
+            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. advice, .. findings];
         }
-        var (own, others) = (hosts.First(host => host.HostId == status.HostId), hosts.Where(host => host.HostId != status.HostId && host.State == "live").ToList());
-        return
-        [
-            status.LeaseMarginSeconds > 0 ? Finding.Fine("node", $"'{status.Name}' holds host id {status.HostId}")
-                : Finding.Wrong("node", "does not hold its host id. See its log for the cause (journalctl -u spm-node)"),
-            status.LeaderName is { } spm ? Finding.Fine("SPM", spm)
-                : Finding.Wrong("SPM", $"none at the moment; another host takes over within {status.FailoverBoundSeconds:0} s"),
-            .. status.Warnings.Select(warning => Finding.Wrong("node", warning)),
-            .. (status.PendingUpgrades ?? []).Select(pending => Finding.Fine("upgrade", pending)),
-            .. others.Where(host => host.Kind == "node" && host.Build is not null && host.Build != own.Build)
-                .Select(host => Finding.Wrong("version",
-                    $"'{host.Name}' runs version {host.Build}, this host {own.Build}. Update the hosts one at a time")),
-            .. (await Task.WhenAll(others.Where(host => host is { Kind: "node", Tls: not (null or "no") }).Select(host => ClockAsync(node, host)))).OfType<Finding>(),
-            Finding.Fine("hosts", others.Count switch { 0 => "no other host is running", 1 => "one other host is running", var more =>
-                $"{more} other hosts are running" }),
-            .. advice,
-        ];
+        List<Finding> fine = [];
+        if (status.LeaseMarginSeconds > 0)
+        {
+            fine.Add(Finding.Fine("node", $"'{status.Name}' holds host id {status.HostId}"));
+        }
+        if (status.LeaderName is { } spm && problems.All(problem => problem.Code != ProblemCode.NoSpm))
+        {
+            fine.Add(Finding.Fine("SPM", spm));
+        }
+        var upgrades = (status.PendingUpgrades ?? []).Select(pending => Finding.Fine("upgrade", pending));
+        return [.. fine, .. findings, .. upgrades, await CountHostsAsync(node, status), .. advice];
+    }
+
+    /// <summary>Scripts read these places in the output of <c>--json</c>.</summary>
+    static string PlaceOf(ProblemReply problem) => problem.Code switch
+    {
+        ProblemCode.NoSpm or ProblemCode.NoSuccessor => "SPM",
+        ProblemCode.HostLost or ProblemCode.HostLostWithDisks or ProblemCode.NodeStopped or ProblemCode.Maintenance => "hosts",
+        ProblemCode.BackupFailed or ProblemCode.BackupOverdue or ProblemCode.BackupMissing => "backups",
+        ProblemCode.Versions => "version",
+        ProblemCode.Clock => "clock",
+        _ => "node",
+    };
+
+    static async Task<Finding> CountHostsAsync(NodeClient node, StatusReply status)
+    {
+        try
+        {
+            var others = (await node.HostsAsync()).Count(host => host.HostId != status.HostId && host.State == "live");
+            return Finding.Fine("hosts", others switch
+            {
+                0 => "no other host is running",
+                1 => "one other host is running",
+                _ => $"{others} other hosts are running",
+            });
+        }
+        catch (Refusal silent)
+        {
+            return Finding.Wrong("node", silent.Message);
+        }
     }
 
     /// <summary>This is only advice, because scripts may rely on short prefixes.</summary>
@@ -55,23 +82,6 @@ static class PoolCheck
         catch (Refusal)
         {
             return [];
-        }
-    }
-
-    /// <returns>Null if the host's clock is within the limit or cannot be read.</returns>
-    static async Task<Finding?> ClockAsync(NodeClient node, HostReply host)
-    {
-        try
-        {
-            var ahead = await node.ClockOfAsync(host.Name) - DateTimeOffset.UtcNow;
-            return ahead?.Duration() > ClockLimit
-                ? Finding.Wrong("clock", $"the clock of '{host.Name}' is {ahead.Value.Duration().TotalSeconds:0} s "
-                    + $"{(ahead > TimeSpan.Zero ? "ahead of" : "behind")} this host's. This affects the event log and tokens, but not "
-                    + "leases. Synchronise both clocks (chrony)") : null;
-        }
-        catch (Refusal)
-        {
-            return null;
         }
     }
 }

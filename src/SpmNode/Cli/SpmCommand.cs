@@ -20,6 +20,7 @@ public static class SpmCommand
     static readonly OrderedDictionary<string, Func<Command>> groups = new()
     {
         ["status"] = NodeCommands.CreateStatus,
+        [HealthVerb.Name] = HealthVerb.Create,
         ["disk"] = DiskVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
         ["backup"] = BackupDirectoryVerbs.Create,
@@ -90,7 +91,8 @@ public static class SpmCommand
         Failures.Begin(json: options.Any(option => option is { Implicit: false, Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)
         {
-            return UsageErrors.Report(parsed);
+            var usage = UsageErrors.Report(parsed);
+            return arguments is [HealthVerb.Name, ..] ? HealthVerb.UnknownExitCode : usage;
         }
         if (UsageErrors.ReportOptionAsName(parsed) is { } exitCode)
         {

@@ -77,9 +77,11 @@ static class TaskVerbs
             return 0;
         }
         var names = tasks is [] ? VolumeNames.None : await NameLookup.ReadAsync(node);
-        Output.WriteTable(["TASK", "KIND", "DISK", "STATE", "STARTED (UTC)", "TOOK"], TaskList.InOrder(tasks).Select(one => new[]
+        var shown = TaskList.InOrder(TaskList.WithoutSteps(tasks, names));
+        Output.WriteTable(["TASK", "KIND", "DISK", "STATE", "STARTED (UTC)", "TOOK"], shown.Select(one => new[]
         {
-            one.Task, one.Kind, TaskList.SubjectOf(one, names), one.State == "running" ? $"running, {one.Progress:P0}" : one.State,
+            one.Task, TaskList.KindOf(one), TaskList.SubjectOf(one, names),
+            one.State == "running" ? $"running, {one.Progress:P0}" : one.State,
             $"{one.Started?.UtcDateTime:yyyy-MM-dd HH:mm:ss}", DurationOf(one),
         }));
         return 0;

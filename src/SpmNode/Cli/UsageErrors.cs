@@ -56,6 +56,10 @@ static class UsageErrors
         {
             return $"{option.Name} takes {expected}, not '{value}': {option.Description}.";
         }
+        if (error.SymbolResult is ArgumentResult { Tokens: [], Argument.Name: var missing })
+        {
+            return $"the argument <{missing}> is missing.";
+        }
         var unknown = parsed.UnmatchedTokens.FirstOrDefault(token => token.StartsWith('-') && error.Message.Contains($"'{token}'", StringComparison.Ordinal));
         return unknown is null
             ? error.Message : error.Message + Suggestion(unknown, parsed.CommandResult.Command.Options.Select(one => one.Name));

@@ -74,6 +74,17 @@ static class VolumeOutput
         }
     }
 
+    /// <summary>Scripts still get the volume's rows.</summary>
+    public static void PrintDeactivated(VolumeReply volume, bool asJson)
+    {
+        if (asJson || Console.IsOutputRedirected)
+        {
+            PrintOne(volume, asJson);
+            return;
+        }
+        Console.Out.WriteLine(PlainText.Line($"deactivated '{volume.Alias ?? volume.Volume}'"));
+    }
+
     public static void PrintOne(VolumeReply volume, bool asJson)
     {
         if (asJson)

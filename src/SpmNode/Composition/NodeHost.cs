@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Channels;
+using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Linux;
@@ -99,7 +100,8 @@ static class NodeHost
             using var gateway = attached is null ? null : ApiSocket.Open(SocketPlace.OfGateway(options.State), null, log)
                 ?? throw Refusal.Unavailable("the socket for this host's gateway cannot be created; the warning above has the cause.");
             var port = attached?.SharedAddress is null ? listener.Value : null;
-            await ServeAsync(options, domain, port, gateway?.Listener, address.Value.Url, service, log, stop);
+            var hooks = new HealthHooks(new HookFolder(log.Warn, ThisHost.BootClock), domain.Uuid, attached?.Name ?? DomainSet.First);
+            await ServeAsync(options, domain, port, gateway?.Listener, address.Value.Url, service, metrics, hooks, log, stop);
             return 0;
         }
         finally
@@ -109,12 +111,19 @@ static class NodeHost
     }
 
     static async Task ServeAsync(
-        NodeOptions options, IDomainRuntime domain, Socket? listener, Socket? gateway, string url, ServiceStatus service, ILogger log,
-        CancellationToken stop)
+        NodeOptions options, IDomainRuntime domain, Socket? listener, Socket? gateway, string url, ServiceStatus service,
+        NodeMetrics metrics, HealthHooks hooks, ILogger log, CancellationToken stop)
     {
+        using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
+        var peers = domain.Peers;
+        var disks = new DiskService(
+            domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)), () => HostDomains.Read().Nodes);
+        var health = new HealthWatch(
+            new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
+        metrics.Health = () => health.Last;
         BackgroundLoop[] loops =
         [
-            .. domain.Background,
+            .. domain.Background, new("health checks", health.RunAsync),
             new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", IdleMemory.ReleaseAsync),
         ];
         using var lifetime = new NodeLifetime(
@@ -126,8 +135,6 @@ static class NodeHost
             },
             ending => domain.RunAsync(service.Ready, ending),
             [.. loops.Select(loop => (Func<CancellationToken, Task>)loop.RunAsync)], ClientTimeout);
-        using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
-        var peers = domain.Peers;
         await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
@@ -135,9 +142,7 @@ static class NodeHost
         {
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
             Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
-            Disks = new DiskService(
-                domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)),
-                () => HostDomains.Read().Nodes),
+            Disks = disks,
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {

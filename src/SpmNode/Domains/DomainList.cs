@@ -40,7 +40,11 @@ static class DomainList
 
     public static async Task<int> PrintStatusAsync(DomainRoute route, string? on, bool asJson)
     {
+        var judging = DomainQuery.AskAsync(
+            TokenClient.OfUser, route.All, async node => await PoolHealth.ReadAsync(await node.OnAsync(on)), DomainQuery.HealthTimeout);
         var rows = await ReadAsync(route, on);
+        var verdicts = (await judging).ToDictionary(answer => answer.Domain.Name, answer => answer.Value);
+        rows = rows.ConvertAll(row => row with { Status = row.Status is { } status ? status with { Health = verdicts[row.Name] } : null });
         if (asJson)
         {
             var reply = JsonSerializer.SerializeToNode(rows[0].Status, WireJson.Options) ?? new JsonObject();
@@ -49,10 +53,13 @@ static class DomainList
             return ReportUnavailable(rows);
         }
         Print(rows);
-        foreach (var same in rows.SelectMany(row => (row.Status?.Warnings ?? []).Select(text => (row.Name, Text: text)))
-            .GroupBy(warning => warning.Text, warning => warning.Name))
+        var lines =
+            from row in rows
+            from problem in row.Status?.Health?.Problems ?? []
+            group row.Name by (Label: PoolHealth.IsWarning(problem, row.Status!) ? "warning" : "note", problem.Text);
+        foreach (var same in lines)
         {
-            Console.Out.WriteLine(PlainText.Line($"warning ({string.Join(", ", same)}): {same.Key}"));
+            Console.Out.WriteLine(PlainText.Line($"{same.Key.Label} ({string.Join(", ", same)}): {same.Key.Text}"));
         }
         return ReportUnavailable(rows);
     }

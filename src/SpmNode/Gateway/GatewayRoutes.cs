@@ -10,12 +10,13 @@ namespace OvirtSpm.SpmNode.Gateway;
 static class GatewayRoutes
 {
     /// <summary>The routes that <c>/v1/pool</c> queries in every domain.</summary>
-    public static readonly string[] Merged = ["status", "domain", "disks", "volumes", "hosts", "guests", "events"];
+    public static readonly string[] Merged = ["status", "health", "domain", "disks", "volumes", "hosts", "guests", "events"];
 
     public static void Map(WebApplication app, NodeLinks nodes, HomeAccess access)
     {
         Task<Answer<HostDomain, string>[]> AskAllAsync(HttpContext http, string target) => DomainQuery.AskAsync(
-            nodes.Domains.All, (domain, stop) => nodes.GetAsync(domain, target, NodeLinks.CallerOf(http), stop));
+            nodes.Domains.All, (domain, stop) => nodes.GetAsync(domain, target, NodeLinks.CallerOf(http), stop),
+            target.StartsWith("/v1/health", StringComparison.Ordinal) ? DomainQuery.HealthTimeout : null);
 
         PageRoutes.MapFilesAndSession(app);
         ApiDocument.Map(app);

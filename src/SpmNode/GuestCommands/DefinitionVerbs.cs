@@ -2,17 +2,13 @@ using System.CommandLine;
 using System.Text;
 using System.Xml;
 using System.Xml.Linq;
-using OvirtSpm.Monitor.Guests;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <param name="Revision">Null for a guest that is not registered in the domain.</param>
-sealed record GuestListEntry(string Name, string State, string? Host, string? Revision);
-
-/// <summary><c>spm guest register</c>, <c>unregister</c>, <c>start</c> and <c>list --all</c>.</summary>
+/// <summary><c>spm guest register</c>, <c>unregister</c> and <c>start</c>.</summary>
 static class DefinitionVerbs
 {
     const int LongestXmlBytes = 4 << 20;
@@ -59,22 +55,6 @@ static class DefinitionVerbs
     public static Command Start() => Verb(
         "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
         StartAsync, guest => $"is running on '{guest.Host}'");
-
-    public static async Task ListAsync(NodeClient node, bool asJson)
-    {
-        var (host, registered, watched) = ((await node.StatusAsync()).Name, await node.DefinitionsAsync(), await node.GuestsAsync());
-        // A guest that was renamed in libvirt is watched under its new name.
-        var unregistered = watched.ExceptBy(registered.Select(guest => LibvirtAddress.Of(guest.Uuid)), guest => guest.Qmp);
-        var all = registered.Select(guest => new GuestListEntry(guest.Name, guest.State, guest.Host, guest.Revision))
-            .UnionBy(unregistered.Select(guest => new GuestListEntry(guest.Name, guest.State, host, null)), guest => guest.Name).ToList();
-        if (asJson)
-        {
-            Output.WriteJson(all);
-            return;
-        }
-        Output.WriteTable(
-            ["GUEST", "STATE", "HOST", "REVISION"], all.Select(one => new[] { one.Name, one.State, one.Host ?? "–", one.Revision ?? "–" }));
-    }
 
     public static void Warn(params IEnumerable<string>? warnings) =>
         warnings?.ToList().ForEach(warning => Console.Error.WriteLine(PlainText.Line($"spm: warning: {warning}")));

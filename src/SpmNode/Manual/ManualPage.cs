@@ -50,7 +50,9 @@ static class ManualPage
         {
             Append(page, heading, help[heading]);
         }
-        page.Append(verb.Command is RootCommand || verb.Name == $"{Verb.Program} node" ? Files : "").Append(ExitStatus);
+        page.Append(verb.Command is RootCommand || verb.Name == $"{Verb.Program} node" ? Files : "");
+        // The description of this command has its exit codes.
+        page.Append(verb.Name == $"{Verb.Program} health" ? "" : ExitStatus);
         List<string> others = [.. verb.Name.Contains(' ', StringComparison.Ordinal) ? [verb.Name[..verb.Name.LastIndexOf(' ')]] : Array.Empty<string>(), .. verb.Commands.Select(one => $"{verb.Name} {one.Name}")];
         page.Append($".SH SEE ALSO\n{string.Join(",\n", others.Select(other => $".BR {Escaped(Joined(other))} (1)"))}\n");
         return page.Replace(",\n.BR", " ,\n.BR").ToString();

@@ -47,7 +47,8 @@ sealed class FileStoragePool : LeadingPool
 
     public override int VolumeCount => term.Volumes.Count;
 
-    public override IReadOnlyList<string> Warnings => VolumeWarnings.Of(term.Volumes.All, mostVolumes: null);
+    public override IReadOnlyList<WarningReply> Warnings =>
+        [.. VolumeWarnings.Ranked(VolumeWarnings.Of(term.Volumes.All, mostVolumes: null))];
 
     public override IReadOnlyList<VolumeInfo> SampleVolumes() => allocations.Sample();
 

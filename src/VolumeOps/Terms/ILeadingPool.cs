@@ -16,7 +16,7 @@ interface ILeadingPool : IWorkingPool
     IReadOnlyList<VolumeInfo> SampleVolumes();
 
     /// <inheritdoc cref="VolumeWarnings"/>
-    IReadOnlyList<string> Warnings { get; }
+    IReadOnlyList<WarningReply> Warnings { get; }
 
     /// <summary>C8: recovers the operations that former SPMs left open. Runs until the term ends.</summary>
     Task RecoverAsync(CancellationToken stop);

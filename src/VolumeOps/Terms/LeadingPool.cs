@@ -24,7 +24,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     public abstract int VolumeCount { get; }
 
-    public abstract IReadOnlyList<string> Warnings { get; }
+    public abstract IReadOnlyList<WarningReply> Warnings { get; }
 
     bool IAdmittedPool.IsLocal => false;
 

@@ -1,9 +1,11 @@
+using OvirtSpm.Workflows.Domains;
+
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>Tells this host's nodes about automatic backups, for <c>spm_backup_age_seconds</c>.</summary>
+/// <summary>Tells this host's nodes about automatic backups, for <c>spm_backup_age_seconds</c> and the pool's health.</summary>
 sealed class BackupMetric(WorkflowContext context)
 {
-    const int DisksPerRequest = 50;
+    const int DisksPerRequest = 50, LongestText = 1000;
 
     /// <summary>Starts the clock for new disks, so that one whose backup never succeeds raises the alert too.</summary>
     public async Task BeginAsync(IReadOnlyList<DomainSurvey> domains, BackupSelection selection)
@@ -24,6 +26,29 @@ sealed class BackupMetric(WorkflowContext context)
     }
 
     public Task SucceedAsync(IEnumerable<BackupDisk> disks) => ReportAsync(disks, new(null, Succeeded: true));
+
+    /// <summary>Every domain learns what the run covers. Only the first that answers gets the error, so that it is announced once.</summary>
+    public async Task EndAsync(IReadOnlyList<DomainNode> nodes, BackupRequest request, IReadOnlyList<Exception> failures)
+    {
+        if (!request.IsAutomatic)
+        {
+            return;
+        }
+        var error = failures is [] ? null : Shorten(string.Join(' ', failures.Select(failure => failure.Message).Distinct()));
+        var named = request.Work.Guest is { } guest ? $"--guest {guest}" : string.Join(' ', request.Work.Disks ?? []);
+        var directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(request.Directory));
+        var run = new BackupRunReply(named == "" ? BackupRunReply.All : Shorten(named), directory, request.Excluded, error);
+        foreach (var domain in nodes)
+        {
+            var answer = await DomainQuery.AskOneAsync(context.Connect, domain.Url, node => node.RecordAsync(run), DomainQuery.ScanTimeout);
+            if (answer.Failure is null)
+            {
+                run = run with { Error = null };
+            }
+        }
+    }
+
+    static string Shorten(string text) => string.Concat(text.EnumerateRunes().Take(LongestText));
 
     async Task ReportAsync(IEnumerable<BackupDisk> disks, BackupReport report)
     {

@@ -27,6 +27,9 @@ sealed record BackupRequest(string Directory, GuestWork.Backup Work)
 
     public bool IsNewDirectory { get; init; }
 
+    /// <summary>A missing directory is not created, because it may be on a share that is not mounted.</summary>
+    public bool NeedsDirectory { get; init; }
+
     /// <summary>Whether the backups that an increment is based on are compared with their checksums.</summary>
     public bool VerifiesChains { get; init; } = true;
 

@@ -24,6 +24,25 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
 
     public async Task<BackupOutcome> RunAsync(IReadOnlyList<DomainNode> nodes)
     {
+        try
+        {
+            await BackUpAsync(nodes);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            await metric.EndAsync(nodes, request, [failed]);
+            throw;
+        }
+        await metric.EndAsync(nodes, request, failures);
+        return new(domains[0].Status.Name, written, failures);
+    }
+
+    async Task BackUpAsync(IReadOnlyList<DomainNode> nodes)
+    {
+        if (request.NeedsDirectory && !Directory.Exists(directory))
+        {
+            throw Refusal.Unavailable($"no backup was written, because the directory {directory} does not exist. Mount it, or create it.");
+        }
         await SurveyAsync(nodes);
         var catalog = new BackupCatalog(directory, PlainFile.OpenImage, images: []);
         var selection = await SelectAsync(catalog);
@@ -36,7 +55,6 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         {
             await SaveAsync(selection.Chosen, request, catalog);
         }
-        return new(domains[0].Status.Name, written, failures);
     }
 
     async Task SurveyAsync(IReadOnlyList<DomainNode> nodes)
@@ -110,10 +128,23 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             }
             catch (Refusal unknown) when (request.IsAutomatic)
             {
-                Fail($"'{name}' was not backed up", unknown);
+                Fail($"'{name}' was not backed up", WithGuestAdvice(unknown, domain, name));
+            }
+            catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
+            {
+                throw WithGuestAdvice(unknown, domain, name);
             }
         }
         return [.. found.DistinctBy(disk => disk.Top.Volume)];
+    }
+
+    static Refusal WithGuestAdvice(Refusal unknown, DomainSurvey domain, string name)
+    {
+        if (unknown.Code != RefusalCode.NotFound || !domain.Disks.Any(disk => domain.Describe(disk.Top).HasGuest(name)))
+        {
+            return unknown;
+        }
+        return Refusal.NotFound($"'{name}' is a guest, not a disk. Back its disks up with --guest {Shell.Word(name)}.").Because(unknown.Reason);
     }
 
     /// <summary>A backup of the outdated disk would become the newest one of the current disk.</summary>

@@ -29,7 +29,7 @@ sealed class HeldDisk : IAsyncDisposable
     /// <param name="former">The download of an earlier attempt. If its cancellation was lost, it would block this one.</param>
     public static async Task<HeldDisk> OpenAsync(WorkflowContext context, BackupDisk disk, string? former = null)
     {
-        await using var node = context.Connect(disk.Url);
+        await using var node = context.Connect(disk.Url).WithPurpose("backup");
         await (former is null ? Task.CompletedTask : node.EndTaskAsync(former));
         var download = await node.BeginDownloadAsync(disk.Top.Volume, new RequestIds(0, Guid.NewGuid()).Next());
         var content = new RemoteDisk(context.Connect(disk.Url), download, $"disk '{disk.Name}'");

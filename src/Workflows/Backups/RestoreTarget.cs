@@ -37,5 +37,6 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
     public static async Task<List<RestoreTarget>> AnsweringAsync(WorkflowContext context, RestoreTarget? chosen) =>
         [.. (await OthersAsync(context, chosen)).Select(other => other.Value).Append(chosen).OfType<RestoreTarget>()];
 
-    public IFileTransfer OpenTransfer(ConnectNode connect) => Place?.OpenTransfer(Wait) ?? CommandPorts.OpenRemoteTransfer(connect, Url!);
+    public IFileTransfer OpenTransfer(ConnectNode connect) => Place?.OpenTransfer(Wait)
+        ?? CommandPorts.OpenRemoteTransfer((url, timeout, spm) => connect(url, timeout, spm).WithPurpose("restore"), Url!);
 }

@@ -17,6 +17,9 @@ static class DomainQuery
     /// <summary>For a request that may have to read the record of every guest.</summary>
     public static TimeSpan ScanTimeout => TimeSpan.FromSeconds(Math.Max(10, Timeout.TotalSeconds));
 
+    /// <summary>A node waits in turn for its storage, the other hosts and the volumes before it judges the pool's health.</summary>
+    public static TimeSpan HealthTimeout => TimeSpan.FromSeconds(Math.Max(25, Timeout.TotalSeconds));
+
     public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
         ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
         AskAsync(domains, async (domain, _) =>

@@ -38,5 +38,7 @@ sealed class ScriptedTasks : ITaskService
         return Board.Find(task) ?? throw Refusal.NotFound($"there is no task {task}.");
     }
 
+    public void SetPurpose(string task, string purpose) => throw new NotSupportedException("no test here labels a transfer");
+
     public TaskReply Cancel(string task) => Board.Cancel(task) ?? throw Refusal.NotFound($"there is no task {task}.");
 }

@@ -11,7 +11,8 @@ namespace OvirtSpm.Interop.Live;
 public sealed partial class DashboardTests
 {
     /// <summary>Queries with these parts have a result only while something is wrong, or after minutes.</summary>
-    static readonly string[] rare = ["spm_interim", "spm_domain_up", "spm_events_dropped_total", "ALERTS", "spm_space_full_in_seconds"];
+    static readonly string[] rare =
+        ["spm_interim", "spm_domain_up", "spm_events_dropped_total", "ALERTS", "spm_space_full_in_seconds", "spm_device_paths", ") == 0"];
 
     [Fact]
     public async Task With_the_scrape_configuration_of_the_manual_every_query_has_named_series_for_each_pool()

@@ -104,7 +104,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         await dying.KillAsync();
 
         var name = $"host{dying.HostId}";
-        await Expect(user.Page.Locator("#headline")).ToHaveTextAsync($"{name} is lost");
+        await Expect(user.Page.Locator("#headline")).ToHaveTextAsync($"'{name}' is lost");
         await user.ClickAsync($"Confirm dead: {name}");
         await user.ConfirmAsync($"Released 1 volume of {name}", name);
         await user.ClickAsync($"Forget: {name}");

@@ -56,7 +56,7 @@ public sealed class FencingScenarioTests
         }
 
         Assert.All(world.AgentActions.Chunk(2), actions => Assert.Equal(["off", "on"], actions));
-        Assert.Contains($"spm host fence {victim.Id}", Assert.Single(world.Leader!.Pool!.Warnings), StringComparison.Ordinal);
+        Assert.Contains($"spm host fence {victim.Id}", Assert.Single(world.Leader!.Pool!.Warnings).Text, StringComparison.Ordinal);
         world.Agent = AgentBehavior.LeavesOff;
         Assert.Null(Try(world, world.Leader, () => FenceAsync(world.Leader, victim)));
         Assert.Null(Activate());

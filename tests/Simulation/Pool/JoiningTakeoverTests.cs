@@ -25,7 +25,7 @@ public sealed class JoiningTakeoverTests
         var joiner = world.Hosts.Last(host => host != spm);
         Restart(world, joiner, how);
         world.RunFor(Seconds(seconds));
-        Assert.DoesNotContain(world.Hosts.SelectMany(host => host.Node?.SpmRole?.Problems ?? []), IsSuspension);
+        Assert.DoesNotContain(world.Hosts.SelectMany(host => host.Node?.SpmRole?.Warnings.Select(one => one.Text) ?? []), IsSuspension);
         spm.Reset();
         Serves(world, within: 6);
         Assert.Equal(spm.Id, world.Leader!.LeadingTerm!.Fence.Deposed);
@@ -41,7 +41,7 @@ public sealed class JoiningTakeoverTests
         world.RunFor(Seconds(5));
         joiner.Reset();
         world.RunFor(Seconds(35));
-        Assert.DoesNotContain(spm.Node!.SpmRole!.Problems, IsSuspension);
+        Assert.DoesNotContain(spm.Node!.SpmRole!.Warnings.Select(one => one.Text), IsSuspension);
         spm.Reset();
         Serves(world, within: 6);
     }
@@ -100,7 +100,7 @@ public sealed class JoiningTakeoverTests
         world.RunUntil(_ => joiner.Node?.Role == Node.Roles.RoleName.Following, Seconds(25), "the join");
         joiner.Freeze();
         world.RunFor(Seconds(35));
-        Assert.Contains(spm.Node!.SpmRole!.Problems, problem =>
+        Assert.Contains(spm.Node!.SpmRole!.Warnings.Select(one => one.Text), problem =>
             problem.Contains($"'host{joiner.Id}' (host id {joiner.Id}) is still joining", StringComparison.Ordinal));
     }
 

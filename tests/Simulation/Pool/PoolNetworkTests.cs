@@ -66,7 +66,7 @@ public class PoolNetworkTests(ITestOutputHelper output)
         leader.HasSlowMesh = true;
         world.RunFor(2 * Minute);
         Assert.Equal(epoch, world.Leader?.LeadingTerm?.Fence.Epoch);
-        Assert.Empty(leader.Node!.SpmRole!.Problems);
+        Assert.Empty(leader.Node!.SpmRole!.Warnings.Select(one => one.Text));
         Cut(world, (from, to) => from == leader.Id || to == leader.Id);
         world.RunUntil(w => w.Leader is { } now && now != leader, NetworkRounds.Bound, "another SPM");
     }

@@ -131,7 +131,7 @@ public sealed class QuickTakeoverTests
         var (world, old) = Enumerable.Range(1, 3).Select(id => (World: Settled(Quick with { EarlierRelease = id }, 4), Id: id))
             .First(one => one.World.Leader!.Id != one.Id);
         var spm = world.Leader!;
-        Assert.Contains(spm.Node!.SpmRole!.Problems, problem =>
+        Assert.Contains(spm.Node!.SpmRole!.Warnings.Select(one => one.Text), problem =>
             problem.Contains($"'host{old}' (host id {old}) runs an earlier release", StringComparison.Ordinal));
         // An earlier release deposes nobody itself.
         var earlier = world.Hosts[old - 1];

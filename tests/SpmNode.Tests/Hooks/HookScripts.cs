@@ -26,7 +26,7 @@ internal sealed class HookScripts : IDisposable
 
     public string[] Noted => File.Exists(Notes) ? File.ReadAllLines(Notes) : [];
 
-    /// <param name="name">With its folder, <c>before</c> or <c>after</c>.</param>
+    /// <param name="name">With its folder, such as <c>before</c>.</param>
     /// <param name="script">For a shell; <c>note</c> writes a line down.</param>
     public string Add(string name, string script, UnixFileMode mode = Executable)
     {

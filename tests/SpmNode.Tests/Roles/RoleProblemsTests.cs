@@ -16,7 +16,7 @@ public sealed class RoleProblemsTests
         problems.Set(RoleProblem.Campaign, "a stranger");
         problems.Set(RoleProblem.Campaign, "a stranger");
         clock.Pass(TimeSpan.FromHours(1));
-        Assert.Equal(["a stranger"], problems.Current);
+        Assert.Equal(["a stranger"], problems.Current.Select(one => one.Text));
         problems.Set(RoleProblem.Campaign, null);
         Assert.Empty(problems.Current);
         problems.Set(RoleProblem.Campaign, "a stranger");
@@ -31,8 +31,8 @@ public sealed class RoleProblemsTests
         var problems = new RoleProblems(clock, log);
         problems.Note(RoleProblem.HandOver, "no other host is ready");
         problems.Set(RoleProblem.Records, "unreadable");
-        Assert.Equal(["unreadable", "no other host is ready"], problems.Current);
+        Assert.Equal(["unreadable", "no other host is ready"], problems.Current.Select(one => one.Text));
         clock.Pass(TimeSpan.FromMinutes(1));
-        Assert.Equal(["unreadable"], problems.Current);
+        Assert.Equal(["unreadable"], problems.Current.Select(one => one.Text));
     }
 }

@@ -61,6 +61,7 @@ static class ApiExamples
         new PlugDiskRequest("vm1", "data"),
         new GuestWork.Snapshot("before-update") { Disks = ["vm1"] },
         new BackupLocation("host1", "/backup/spm", "/backup"),
+        new BackupRunReply(BackupRunReply.All, "/backup"),
         new BackupReport([new(Volume, "vm1")], Succeeded: true),
         new LiveStep.End(LiveEnding.Settled) { Task = GuestTask },
         new PeerStep.Keep(GuestTask),

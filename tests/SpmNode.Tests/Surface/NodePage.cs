@@ -46,6 +46,7 @@ static partial class NodePage
             {
                 MetadataBytes = 1, MetadataLimitBytes = 2,
             };
+            metrics.Health = () => Contracts.HealthReply.Of([]);
             page.Volumes = () => Metrics.DiskMetricsTests.Chain("db", snapshots: 1);
             return page.Read();
         }

@@ -17,6 +17,7 @@ public sealed class RouteRoleTests
         None DELETE /v1/session
         Metrics GET /metrics
         Viewer GET /v1/status
+        Viewer GET /v1/health
         Viewer GET /v1/hosts
         Viewer GET /v1/volumes
         Viewer GET /v1/volumes/{volume}
@@ -86,6 +87,8 @@ public sealed class RouteRoleTests
         Operator POST /v1/channels/{channel}/finish
         Operator DELETE /v1/channels/{channel}
         Operator POST /v1/guest-tasks
+        Viewer GET /v1/backup-runs
+        Operator POST /v1/backup-runs
         Operator GET /v1/backup-locations
         Operator POST /v1/backup-locations
         Viewer GET /v1/backups

@@ -29,4 +29,20 @@ public sealed class BackupAgesTests : IDisposable
         Assert.Equal(neverSucceeded, Assert.Single(ages.Ages).NeverSucceeded);
         Assert.Equal(ages.Ages, new BackupAges(state, Guid.Empty, meter, TimeProvider.System).Ages);
     }
+
+    [Fact]
+    public void A_failed_job_is_kept_until_it_succeeds_and_a_mistyped_one_until_any_does()
+    {
+        var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        var (nightly, offsite) = (new BackupRunReply("--all", "/backup"), new BackupRunReply("--all", "/offsite"));
+        ages.Record(offsite);
+        ages.Record(offsite with { Error = "not mounted" });
+        ages.Record(nightly with { Directory = "/bakcup", Error = "does not exist" });
+
+        ages.Record(nightly);
+
+        var restarted = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        Assert.Equal([("/backup", null), ("/offsite", "not mounted")], restarted.Runs.Select(run => (run.Directory, run.Error)));
+        Assert.All(restarted.Record(offsite), run => Assert.Null(run.Error));
+    }
 }

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
@@ -11,7 +12,7 @@ public sealed class LiveReadingsTests
     readonly PagePool pool = new();
     readonly LiveReadings readings;
 
-    public LiveReadingsTests() => readings = new LiveReadings(new NodeWebSource(pool.Node, pool), clock);
+    public LiveReadingsTests() => readings = new LiveReadings(new NodePoolSource(pool.Node, pool), clock);
 
     int VolumesRead
     {
@@ -87,7 +88,8 @@ public sealed class LiveReadingsTests
         using var looking = readings.Subscribe();
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
-        await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains("""{"text":"2 of 4 paths failed","level":"care","hosts":["hostc"]}""", StringComparison.Ordinal)
+        await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text
+            && text.Contains("""2 of 4 paths failed","command""", StringComparison.Ordinal)
             && text.Contains("Connection refused", StringComparison.Ordinal) && text.Contains("3/web-1", StringComparison.Ordinal) && !text.Contains("2/mail", StringComparison.Ordinal));
     }
 
@@ -99,13 +101,13 @@ public sealed class LiveReadingsTests
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains(
-            "cannot show the current state of the volumes: the LUN does not answer", StringComparison.Ordinal));
+            "the volumes could not be checked", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task While_the_LUN_does_not_answer_this_host_is_shown_and_the_page_says_why()
     {
-        var silent = new LiveReadings(new SilentLun(new NodeWebSource(pool.Node, pool)), clock);
+        var silent = new LiveReadings(new SilentLun(new NodePoolSource(pool.Node, pool)), clock);
         using var looking = silent.Subscribe();
         await AsyncWait.UntilAsync(() => clock.Timers == 4);
         Assert.Null(silent.Rows.Since(0).Text);
@@ -114,7 +116,7 @@ public sealed class LiveReadingsTests
         await AsyncWait.UntilAsync(() => clock.Timers == 3);
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text && text.Contains(
-            "cannot show the current state of the hosts: the LUN has not responded for 3 s", StringComparison.Ordinal)
+            "the LUN has not responded for 3 s", StringComparison.Ordinal)
             && text.Contains("1/db", StringComparison.Ordinal));
     }
 
@@ -122,13 +124,17 @@ public sealed class LiveReadingsTests
     /// <param name="left">How often everybody has left: each time something waits to forget the rows.</param>
     Task AllWaitAsync(int left = 0) => AsyncWait.UntilAsync(() => clock.Timers == 6 + left);
 
-    sealed class SilentLun(IWebSource node) : IWebSource
+    sealed class SilentLun(IPoolSource node) : IPoolSource
     {
         public Task<IReadOnlyList<HostReply>> HostsAsync() => Never<IReadOnlyList<HostReply>>();
 
-        public Task<IReadOnlyList<VolumeReply>> VolumesAsync() => Never<IReadOnlyList<VolumeReply>>();
+        public Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request) => Never<IReadOnlyList<VolumeReply>>();
 
-        public Task<IReadOnlyList<PoolEvent>> EventsAsync() => Never<IReadOnlyList<PoolEvent>>();
+        public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Never<IReadOnlyList<PoolEvent>>();
+
+        public IReadOnlyList<HostReply> KnownHosts() => [];
+
+        public Task<IReadOnlySet<int>?> HeldHostIdsAsync() => Never<IReadOnlySet<int>?>();
 
         public HostReport Own() => node.Own();
 

@@ -1,5 +1,5 @@
+using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Tests;
-using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
 
 namespace OvirtSpm.SpmNode.Tests.Web;

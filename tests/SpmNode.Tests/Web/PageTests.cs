@@ -19,13 +19,15 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     public async Task What_is_wrong_stands_first_whichever_host_knows_it()
     {
         pool.Hosts[2].Guests[0] = PagePool.Guest("web-1", pool.Volumes[2], "io-error", "failed", "a write failed", isError: true);
-        pool.Hosts[1].Warnings.Add(new("bad", "mpatha: 4 of 4 paths failed (sdb, sdc)"));
+        pool.Hosts[2].Warnings.Add(new("bad", "guest 'web-1' is paused") { Code = ProblemCode.GuestPaused, Guest = "web-1" });
+        pool.Hosts[1].Warnings.Add(new("care", "mpatha: 2 of 4 paths failed (sdb, sdc)") { Code = ProblemCode.PathFailed });
         pool.Hosts[1].Warnings.Add(new("note", "no watchdog: a write may land late"));
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("Guest web-1 is paused");
-        await Expect(page.Locator("#warnings li").First).ToContainTextAsync("Urgentmpatha: 4 of 4 paths failed (sdb, sdc)hostb");
-        await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteno watchdog");
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("Guest 'web-1' is paused, and a path to the storage has failed");
+        await Expect(page.Locator("#warnings li").Nth(1))
+            .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostbpath-failed");
+        await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");
         await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync("web-1storage errorhostca write failed");
         await Expect(page.Locator("#guest-list tbody tr").Nth(1)).ToHaveTextAsync("buildrunninghostbbuild");
         await page.GetByRole(AriaRole.Button, new() { Name = "Show all 7 guests" }).ClickAsync();
@@ -58,13 +60,13 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [Fact]
-    public async Task A_pool_that_fills_within_days_is_not_well_and_a_long_version_fits()
+    public async Task A_pool_that_fills_within_days_has_a_note_and_a_long_version_fits()
     {
         pool.Space = pool.Space with { SecondsToFull = 31 * 3600 };
         pool.Volumes[8] = pool.Volumes[8] with { Protected = true };
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url, new() { Width = 1000, Height = 900 });
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The pool will be full in 31 hours at this rate");
+        await Expect(page.Locator("#warnings li")).ToContainTextAsync("the pool will be full in 31 hours");
         await Expect(page.Locator("#hosts td.wide").First).ToHaveTextAsync("1.4.0+ccccccc");
         Assert.Equal(1000, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
         await Expect(page.Locator("#volumes tr", new() { HasText = "protected" }).Locator("button"))
@@ -153,7 +155,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         const string name = "<img src=x onerror=document.title='run'>";
         pool.Volumes[0] = pool.Volumes[0] with { Alias = name };
         pool.Hosts[0].Guests[0] = PagePool.Guest(name, pool.Volumes[0], "io-error", "failed", $"{name} failed", isError: true);
-        pool.Hosts[0].Warnings.Add(new("care", $"guest {name}: {new string('x', 300)}"));
+        pool.Hosts[0].Warnings.Add(new("care", $"guest {name}: {new string('x', 300)}") { Code = ProblemCode.GuestPaused, Guest = name });
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url, new() { Width = 390, Height = 844 });
         await Expect(page.Locator("#volumes tbody th").First).ToHaveTextAsync(name);
@@ -229,9 +231,10 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     public async Task A_host_whose_node_is_stopped_stays_listed_while_its_disks_are_in_use()
     {
         pool.Hosts[1].State = "free";
+        pool.Hosts[1].Since = 600;
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The node of hostb is stopped");
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The node of 'hostb' is stopped");
         await Expect(page.Locator("#hosts tbody tr").Nth(1)).ToContainTextAsync("hostbSPMnode stopped");
     }
 
@@ -242,7 +245,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Hosts.Add(new(240, "offline-240") { State = "dead" });
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("spare is lost");
+        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("'spare' is lost");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Forget: spare" })).ToBeVisibleAsync();
         await Expect(page.Locator("#hosts tbody tr")).ToHaveCountAsync(4);
     }

@@ -5,6 +5,9 @@ namespace OvirtSpm.Walk.Checks;
 /// <summary>The conditions that a pool must reach by itself once failures stop.</summary>
 static partial class StateCheck
 {
+    /// <summary>The walk backs up only some disks, and may give a backup up. The nodes' own warnings are checked by their texts.</summary>
+    static readonly string[] LastingCodes = ["backup-missing", "backup-failed", "watchdog", "volumes", "late-write", "space"];
+
     public static void Nodes(Pool pool)
     {
         foreach (var domain in pool.Domains)
@@ -59,6 +62,21 @@ static partial class StateCheck
         {
             None($"{node} warns", node.Get("status")["warnings"].Items()
                 .Where(warning => !Lasting().IsMatch($"{warning}") && !(allowsLowSpace && LowSpace().IsMatch($"{warning}"))));
+            None($"{node} has no clean verdict", ProblemsOf(node)
+                .Where(problem => problem.Text("severity") != "note" && !LastingCodes.Contains(problem.Text("code"))));
+        }
+    }
+
+    /// <returns>Nothing for a release before 1.3.0.</returns>
+    static List<JsonNode> ProblemsOf(Service node)
+    {
+        try
+        {
+            return node.Get("health")["problems"].Items();
+        }
+        catch (Retry older) when (older.Message.Contains("health: NotFound", StringComparison.Ordinal))
+        {
+            return [];
         }
     }
 

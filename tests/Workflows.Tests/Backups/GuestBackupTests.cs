@@ -75,6 +75,38 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_nightly_backup_that_cannot_begin_is_recorded_as_failed_until_the_next_one_succeeds()
+    {
+        await world.AddGuestAsync("vm", 0);
+        using var meter = new Meter("test");
+        var ages = world.Nodes[0].Backups = new BackupAges(world.At(""), Guid.NewGuid(), meter, TimeProvider.System);
+
+        await Assert.ThrowsAsync<Refusal>(() => world.TryBackUpAsync(world.Nightly("mon") with { NeedsDirectory = true }));
+        Assert.Contains("does not exist", Assert.Single(ages.Runs).Error);
+
+        await world.BackUpAsync(world.Nightly("tue"));
+        Assert.Equal((BackupRunReply.All, null), (Assert.Single(ages.Runs).Selection, ages.Runs[0].Error));
+    }
+
+    [Fact]
+    public async Task A_guest_that_is_named_as_a_disk_leads_to_the_right_option()
+    {
+        await world.AddGuestAsync("vm", 0);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => world.TryBackUpAsync(world.Manual("mon", guest: null, "vm"), domain: 0));
+        Assert.Contains("--guest vm", refusal.Message);
+    }
+
+    [Fact]
+    public async Task The_tasks_of_a_backup_and_a_restore_are_listed_as_such()
+    {
+        await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await world.RestoreAsync("vm", "copy");
+        var kinds = world.Nodes.SelectMany(node => node.Tasks.List()).Select(TaskList.KindOf).ToHashSet();
+        Assert.Superset(new HashSet<string>(["backup", "restore"]), kinds);
+    }
+
+    [Fact]
     public async Task H13_an_unchanged_disk_whose_hold_was_lost_is_not_saved()
     {
         await world.AddGuestAsync("vm", 0, 1);

@@ -31,8 +31,3 @@ export function date(when) {
 
 // Omits today's date.
 export const time = (when) => (new Date(when).toDateString() === new Date().toDateString() ? clock.format(new Date(when)) : date(when));
-
-// Abbreviates a list of names, as in "a, b and 48 others".
-export function names(list, most = 2) {
-  return list.length <= most + 1 ? list.join(', ').replace(/, ([^,]*)$/, ' and $1') : `${list.slice(0, most).join(', ')} and ${count(list.length - most)} others`;
-}

@@ -6,12 +6,16 @@ import { pool, standing, volumeName } from './pool.js';
 
 const usual = 5;
 const order = { bad: 0, note: 1 };
-let timer, isReading, names, stopped = [], showsAll = false;
+let timer, isReading, names, onRead, showsAll = false;
+
+// The registered guests that run on no host.
+export let stopped = [];
 
 find('guests-all').addEventListener('click', () => { showsAll = !showsAll; drawGuestList(); });
 
 // Stopped guests are read from the storage, so they are polled instead of streamed. Called when the running guests change.
-export function followStopped() {
+export function followStopped(changed) {
+  onRead = changed;
   const now = [...pool.guests.keys()].join();
   if (now === names) return;
   names = now;
@@ -26,6 +30,7 @@ async function read() {
     if (document.hidden || find('view').hidden) return;
     stopped = (await ask('GET', '/definitions')).filter((guest) => guest.state !== 'running');
     drawGuestList();
+    onRead();
   } catch (refused) {
     // The page reports a lost connection elsewhere.
     if (!(refused instanceof Refused)) throw refused;

@@ -61,7 +61,9 @@ function draw(row, host) {
 
 function actionsOf(host) {
   if (!may('admin') || host.kind !== 'node') return [];
-  if (host.state === 'dead') return [hasVolumes(host) ? ['Confirm dead', () => askConfirmDead(host)] : ['Forget', () => askForget(host)]];
+  // In a directory, the file server releases a dead host's disks.
+  const blocksDisks = hasVolumes(host) && pool.node.kind === 'block';
+  if (host.state === 'dead') return [blocksDisks ? ['Confirm dead', () => askConfirmDead(host)] : ['Forget', () => askForget(host)]];
   if (isLost(host) || host.state === 'free' || isLocal()) return [];
   const actions = [[host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)]];
   if (!leader()) return actions;

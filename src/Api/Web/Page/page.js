@@ -11,9 +11,9 @@ import { show, takeVolumes } from './volumes.js';
 
 // Each drawing function, with the kinds of rows that make it redraw.
 const parts = [
-  [drawVerdict, ['node', 'warnings', 'hosts', 'guests', 'disks', 'space', 'volumes']],
+  [drawVerdict, ['node', 'health', 'hosts', 'guests', 'space']],
   [drawGuests, ['guests', 'disks', 'volumes']],
-  [followStopped, ['guests']],
+  [() => followStopped(takeVolumes), ['guests']],
   [drawGuestList, ['guests', 'disks', 'volumes']],
   [drawSpace, ['space']],
   [drawFreeSpace, ['space', 'history']],
@@ -42,7 +42,7 @@ function draw() {
   say(find('pool'), `pool ${pool.node.domain.slice(0, 8)}`);
   say(find('who'), pool.you.who ? `${pool.you.who.replaceAll("'", '')}, ${pool.you.role}` : '');
   find('logout').hidden = !pool.you.token;
-  if (pool.you.gateway) followDomains();
+  if (pool.you.gateway) followDomains(drawVerdict);
   for (const [part, kinds] of parts) {
     try {
       if (kinds.some((kind) => changed.has(kind))) part();
@@ -89,7 +89,7 @@ function login(words, status) {
 function start() {
   follow({ rows, link, refused: login });
   // If this domain's node does not respond, the other domains must still be within reach.
-  setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(); }, 2000);
+  setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(() => pool.node && drawVerdict()); }, 2000);
 }
 
 find('token-form').addEventListener('submit', async (event) => {

@@ -1,26 +1,45 @@
 // The smaller parts of the page.
 import { bar, find, list, make, say } from './dom.js';
+import { otherDomains } from './domains.js';
 import { many, size, span, time } from './format.js';
-import { fillsUp, leader, mayFill, pool, standing, verdict } from './pool.js';
+import { fillsUp, leader, mayFill, pool, standing } from './pool.js';
 
-const words = { bad: 'Urgent', care: 'Warning', note: 'Note' };
+// Each severity's label and color, the worst first.
+const severities = { critical: ['Urgent', 'bad'], warning: ['Warning', 'care'], unknown: ['Unknown', 'care'], note: ['Note', 'note'] };
+const rank = (problem) => Object.keys(severities).indexOf(problem.severity);
+
+// The problems of this domain, and those of the host's other domains that this one does not have too.
+function allProblems() {
+  const own = pool.health?.problems ?? [];
+  const others = otherDomains.flatMap(({ name, problems }) => problems.map((problem) => ({ ...problem, domainName: name })));
+  return [...own, ...others.filter(({ text }) => !own.some((problem) => problem.text === text))].sort((a, b) => rank(a) - rank(b));
+}
+
+// A title may begin with a name in quotes, which keeps its case.
+function headlineOf(problems) {
+  const titles = [...new Set(problems.map(({ title, domainName }) => (domainName ? `${title} (${domainName})` : title)))];
+  const text = titles.slice(0, 2).join(', and ') || 'all is well';
+  return text[0].toUpperCase() + text.slice(1);
+}
 
 export function drawVerdict() {
-  const state = verdict(), spm = pool.node.role === 'leading' ? pool.node : leader();
+  const problems = allProblems(), counted = problems.filter((problem) => problem.severity !== 'note');
+  const spm = pool.node.role === 'leading' ? pool.node : leader();
   const hosts = [...pool.hosts.values()].filter((host) => host.state === 'live' && !host.silence).length, run = [...pool.guests.values()].filter((guest) => guest.state === 'running').length;
-  find('verdict').dataset.level = state.level;
-  say(find('headline'), state.text);
-  say(find('meaning'), state.means);
+  find('verdict').dataset.level = counted.length ? severities[counted[0].severity][1] : 'good';
+  say(find('headline'), headlineOf(counted));
   say(find('summary'), [spm && `${spm.name} is the SPM`, `${many(hosts, 'host')} live`, run && `${many(run, 'guest')} running`,
     pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
-  document.title = `${state.level === 'good' ? '' : '⚠ '}${state.text} – ${pool.node.name}`;
-  find('warnings').hidden = !state.said.length;
-  list(find('warnings'), state.said, (one) => one.text, () => make('li', '', make('b'), make('span'), make('small')), (row, one) => {
-    row.dataset.level = one.level;
-    const [level, text, hosts] = row.children;
-    say(level, words[one.level]);
-    say(text, one.text);
-    say(hosts, one.hosts.length > 3 ? many(one.hosts.length, 'host') : one.hosts.join(', '));
+  document.title = `${counted.length ? '⚠ ' : ''}${headlineOf(counted)} – ${pool.node.name}`;
+  find('warnings').hidden = !problems.length;
+  const create = () => make('li', '', make('b'), make('span', '', make('span'), ' ', make('code')), make('small'));
+  list(find('warnings'), problems, (problem) => `${problem.domainName}/${problem.text}`, create, (row, problem) => {
+    const [label, { firstChild: text, lastChild: command }, code] = row.children;
+    row.dataset.level = severities[problem.severity][1];
+    say(label, severities[problem.severity][0]);
+    say(text, problem.text);
+    say(command, problem.text.includes(problem.command) ? '' : problem.command);
+    say(code, [problem.domainName, problem.code].filter(Boolean).join(': '));
   });
 }
 

@@ -1,6 +1,8 @@
 // The table of disks, each with its snapshots below it.
 import { buttons, find, list, make, say } from './dom.js';
+import { searchOtherDomains } from './domains.js';
 import { count, date, many, size } from './format.js';
+import { stopped } from './guests.js';
 import { allocated, createDisk } from './jobs.js';
 import { buttonsOf, titleOf } from './menu.js';
 import { may, pool } from './pool.js';
@@ -9,10 +11,11 @@ const perPage = 50;
 // As in the alert SpmBackupOld.
 const backupOverdueMs = 36 * 3600 * 1000;
 const collator = new Intl.Collator('en', { numeric: true });
-let sort = { by: 'state', down: false }, page = 0, all = [], found = [];
+let sort = { by: 'state', down: false }, page = 0, all = [], found = [], searchTimer;
 
 find('new-disk').addEventListener('click', () => createDisk());
-find('search').addEventListener('input', () => { page = 0; choose(); });
+find('search').value = new URLSearchParams(location.search).get('search') ?? '';
+find('search').addEventListener('input', () => { page = 0; choose(); searchElsewhere(); });
 find('back').addEventListener('click', () => turn(-1));
 find('next').addEventListener('click', () => turn(1));
 for (const button of find('volumes').tHead.querySelectorAll('button')) {
@@ -25,6 +28,19 @@ for (const button of find('volumes').tHead.querySelectorAll('button')) {
   });
 }
 
+const searchWords = () => find('search').value.toLowerCase().split(/\s+/).filter(Boolean);
+
+// The other domains are read only once the user has stopped typing.
+function searchElsewhere() {
+  const typed = find('search').value;
+  clearTimeout(searchTimer);
+  find('found-elsewhere').replaceChildren();
+  if (!searchWords().length) return;
+  searchTimer = setTimeout(() => searchOtherDomains(searchWords(), (links) => {
+    if (links.length && typed === find('search').value) find('found-elsewhere').replaceChildren('also found in', ...links);
+  }), 500);
+}
+
 function turn(pages) {
   page += pages;
   show();
@@ -35,8 +51,10 @@ function turn(pages) {
 export function takeVolumes() {
   find('new-disk').hidden = !may('operator');
   const guests = new Map([...pool.guests.values()].flatMap((guest) => guest.disks.map((disk) => [disk.volume, guest.name])));
+  const owners = new Map(stopped.flatMap((guest) => guest.disks.map((id) => [id, guest.name])));
   all = [...pool.volumes].map(([uuid, volume]) => {
-    const one = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest: guests.get(uuid) ?? '' };
+    const guest = guests.get(uuid) ?? owners.get(volume.id) ?? '';
+    const one = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest };
     const task = volume.state === 'initializing' && pool.tasks.find((other) => other.volume === uuid && other.state === 'running');
     if (task) Object.assign(one, { name: task.subject, state: 'being created', problems: null });
     one.backup = pool.backups.get(`${volume.image}/${volume.alias ?? ''}`);
@@ -48,7 +66,7 @@ export function takeVolumes() {
 }
 
 function choose() {
-  const words = find('search').value.toLowerCase().split(/\s+/).filter(Boolean);
+  const words = searchWords();
   found = words.length ? all.filter((volume) => words.every((word) => volume.words.includes(word))) : all.slice();
   const value = {
     name: () => 0, state: (volume) => stateOf(volume).rank, guest: (volume) => (volume.guest ? 0 : 1),
@@ -89,7 +107,7 @@ function stateOf(volume) {
   if (volume.state) return { rank: 2, text: volume.state, more: place(volume), level: 'care' };
   if (volume.role === 'template') return { rank: 5, text: 'template', more: '' };
   if (volume.on.length) return { rank: 3, text: 'in use', more: place(volume) };
-  return { rank: 4, text: 'not in use', more: '' };
+  return { rank: 4, text: volume.guest ? 'guest stopped' : 'not in use', more: '' };
 }
 
 const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '');

@@ -19,7 +19,7 @@ static class MetadataSize
         [
             new(severity, $"the LVM metadata has {segments} segments, and uses {100L * group.TextLength / room.LimitBytes}% of its "
                 + $"{SizeText.Format(room.LimitBytes)}. From 99%, only running guests get more space; at the limit, they are paused. "
-                + Remedy),
+                + Remedy) { Code = ProblemCode.MetadataSize },
         ];
     }
 }

@@ -28,6 +28,6 @@ sealed class RefusedExtends(TimeProvider clock, IPoolHistory history)
         }
         loggedAt[(asked.Volume, why.Code)] = clock.GetTimestamp();
         history.Note(PoolEvent.Of(EventKind.ExtendRefused,
-            $"volume {asked.Volume} was not extended: {why.Message}") with { Volume = asked.Volume });
+            $"volume {asked.Volume} was not extended: {ExtendCause.Of(why.Message, asked.Volume)}") with { Volume = asked.Volume });
     }
 }

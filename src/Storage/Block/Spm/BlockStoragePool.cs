@@ -91,13 +91,17 @@ sealed class BlockStoragePool : LeadingPool
     public override int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
 
     /// <summary>The pool's warnings, cached for 3 s because they are polled every second and require a scan of all volumes.</summary>
-    public override IReadOnlyList<string> Warnings =>
+    public override IReadOnlyList<WarningReply> Warnings =>
         (warnings is { } last && clock.GetElapsedTime(last.At) < WarningsLast ? last
-        : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).Texts;
+        : warnings = new(clock.GetTimestamp(), WarningsOf(term.Volumes.View()))).All;
 
-    List<string> WarningsOf(DomainView view) =>
-        [.. VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes), .. Fragmentation.Warnings(view), .. fencing.Warnings,
-            .. BlockedOperations];
+    List<WarningReply> WarningsOf(DomainView view) =>
+    [
+        .. VolumeWarnings.Ranked(VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes)),
+        .. VolumeWarnings.Ranked(Fragmentation.Warnings(view)),
+        .. VolumeWarnings.Ranked(fencing.Warnings, ProblemCode.FencingFailed),
+        .. VolumeWarnings.Ranked(BlockedOperations, ProblemCode.TaskStuck),
+    ];
 
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
@@ -187,7 +191,7 @@ sealed class BlockStoragePool : LeadingPool
 
     sealed record SeenSpace(VolumeGroup Group, PoolSpace Space);
 
-    sealed record SeenWarnings(long At, IReadOnlyList<string> Texts);
+    sealed record SeenWarnings(long At, IReadOnlyList<WarningReply> All);
 
     protected override VolumeReply Describe(VolumeInfo volume) => term.Volumes.View().Describe(volume, []);
 

@@ -1,7 +1,7 @@
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
-using OvirtSpm.Api.Web;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Hosting;
@@ -79,8 +79,17 @@ sealed class LocalNode : INodeService
     public StatusReply Status()
     {
         var now = last;
-        var warnings = refused.Warnings().Concat(guests.PauseWarnings).Select(text => new WarningReply(WarningReply.Bad, text))
-            .Concat(now.Warnings.Append(SpaceMonitor.Warning(now.Space, space.Watch)).OfType<string>().Select(text => new WarningReply(space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care, text))).ToList();
+        var level = space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care;
+        List<WarningReply> warnings =
+        [
+            .. refused.Warnings().Select(text => new WarningReply(WarningReply.Bad, text) { Code = ProblemCode.ExtendRefused }),
+            .. guests.PauseWarnings,
+            .. now.Warnings.Select(text => new WarningReply(level, text) { Code = ProblemCode.Storage }),
+        ];
+        if (SpaceMonitor.Warning(now.Space, space.Watch) is { } low)
+        {
+            warnings.Add(new WarningReply(level, low) { Code = ProblemCode.Space });
+        }
         return new StatusReply(
             $"{store.Uuid}", HostId: 0, self.Name, HostReport.Leading, Generation: null, Epoch: null, Endless, LeaderId: 0, self.Name,
             self.Url, Seqno: null, now.Space.FreeBytes, IoTimeoutSeconds: 0, WatchdogTimeoutSeconds: 0,

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
+using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Api.Web;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
 using OvirtSpm.Linux;

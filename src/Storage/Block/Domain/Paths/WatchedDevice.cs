@@ -16,11 +16,18 @@ sealed record WatchedDevice(string Device, MultipathMap Map, QueueLimit Limit)
     {
         if (Map.Usable == 0)
         {
-            yield return new WarningReply(WarningReply.Bad, $"{Device} has no usable path: {(Map.Queues ? "I/O is queued" : "I/O fails")}");
+            yield return new WarningReply(WarningReply.Bad, $"{Device} has no usable path: {(Map.Queues ? "I/O is queued" : "I/O fails")}")
+            {
+                Code = ProblemCode.PathFailed,
+            };
         }
         else if (Map.Failed > 0)
         {
-            yield return new WarningReply(WarningReply.Care, $"{Device}: {Map.Failed} of {Map.Paths.Count} paths failed ({string.Join(", ", Map.Paths.Where(path => !path.IsUsable).Select(path => path.Name))})");
+            var failed = string.Join(", ", Map.Paths.Where(path => !path.IsUsable).Select(path => path.Name));
+            yield return new WarningReply(WarningReply.Care, $"{Device}: {Map.Failed} of {Map.Paths.Count} paths failed ({failed})")
+            {
+                Code = ProblemCode.PathFailed,
+            };
         }
         if (QueueAdvice.For(Map, Limit, timing) is { } advice)
         {

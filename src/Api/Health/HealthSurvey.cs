@@ -1,0 +1,89 @@
+namespace OvirtSpm.Api.Health;
+
+/// <summary>Collects the pool's state. It needs no SPM, and ends in time even if the storage or a host hangs.</summary>
+/// <param name="volumesLast">For how long a list of the volumes is used again, at least.</param>
+sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumesLast = default)
+{
+    /// <summary>However often the health is asked for, listing the volumes takes only this share of the storage's time.</summary>
+    const int VolumesShare = 20;
+
+    readonly SharedRead<IReadOnlyList<HostReply>> hosts = new(pool.HostsAsync, clock);
+    readonly SharedRead<IReadOnlySet<int>?> heldHostIds = new(pool.HeldHostIdsAsync, clock);
+    readonly SharedRead<IReadOnlyList<VolumeReply>> volumes = new(() => pool.VolumesAsync(ListVolumesRequest.WithoutSizes), clock);
+    Listing? last;
+
+    public async Task<PoolState> ReadAsync()
+    {
+        Dictionary<string, string> unread = [];
+        var members = await TryAsync("the hosts", hosts, unread) ?? pool.KnownHosts();
+        var self = pool.Own().Status.HostId;
+        var asked = members.Where(host => host.HostId != self).ToList();
+        var replies = await Task.WhenAll(asked.Select(host => HostAnswer.AskAsync(pool, host, clock)));
+        var answers = asked.Zip(replies).Where(one => one.Second is not null).ToDictionary(one => one.First.HostId, one => one.Second!);
+        if (unread.Count == 0 && answers.Values.Any(answer => answer.Report is null)
+            && await TryAsync("the hosts", heldHostIds, unread) is { } held)
+        {
+            answers = answers.ToDictionary(one => one.Key, one => one.Value with { HasLeft = !held.Contains(one.Key) });
+        }
+        var state = new PoolState(pool.Own(), members, answers, clock.GetUtcNow()) { Unread = unread };
+        if (unread.Count > 0 || !ProblemList.NeedsDisks(state))
+        {
+            // Storage that does not respond would only delay the verdict again.
+            return state with { Disks = unread.Count > 0 ? last?.Disks : null };
+        }
+        return state with { Disks = await ReadDisksAsync(unread) };
+    }
+
+    static async Task<T?> TryAsync<T>(string what, SharedRead<T> read, Dictionary<string, string> unread)
+    {
+        try
+        {
+            return await read.ReadAsync();
+        }
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        {
+            unread[what] = failed.Message;
+        }
+        catch (TimeoutException)
+        {
+            unread[what] = $"the storage has not responded for {HostAnswer.Timeout.TotalSeconds:0} s";
+        }
+        return default;
+    }
+
+    async Task<DiskIndex?> ReadDisksAsync(Dictionary<string, string> unread)
+    {
+        if (last is { } known && clock.GetElapsedTime(known.ReadAt) < known.Lasts)
+        {
+            return known.Disks;
+        }
+        var began = clock.GetTimestamp();
+        if (await TryAsync("the volumes", volumes, unread) is { } listed)
+        {
+            var lasts = clock.GetElapsedTime(began) * VolumesShare;
+            last = new Listing(new DiskIndex(listed), clock.GetTimestamp(), lasts > volumesLast ? lasts : volumesLast);
+        }
+        return last?.Disks;
+    }
+
+    sealed record Listing(DiskIndex Disks, long ReadAt, TimeSpan Lasts);
+
+    /// <summary>Concurrent callers share one read, so that reads do not pile up on storage that hangs.</summary>
+    sealed class SharedRead<T>(Func<Task<T>> read, TimeProvider clock)
+    {
+        readonly Lock gate = new();
+        Task<T>? reading;
+
+        public Task<T> ReadAsync()
+        {
+            lock (gate)
+            {
+                if (reading is null or { IsCompleted: true })
+                {
+                    reading = read();
+                }
+                return reading.WaitAsync(HostAnswer.Timeout, clock);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+namespace OvirtSpm.Api.Health;
+
+/// <summary>Judges the pool's health periodically, for the metric, the event log and the hooks.</summary>
+/// <remarks>
+/// One host does this for the pool: the SPM or, while none answers, the host with the lowest host id among those that do. The other nodes
+/// only look at their own status.
+/// </remarks>
+/// <param name="notify">Runs the hooks, and returns their failures.</param>
+sealed class HealthWatch(
+    IPoolSource pool, Action<PoolEvent> record, Func<Announcement, Task<IReadOnlyList<string>>> notify, TimeProvider clock)
+{
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
+
+    readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1));
+    Announcements announcements = new();
+    long? reportsSince;
+    bool hasAdopted;
+
+    /// <summary>The last verdict; null while another host reports for the pool.</summary>
+    public HealthReply? Last { get; private set; }
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            // Storage or a hook may hang, and must not delay the node's exit.
+            await StepAsync().NoteDefects("checking the pool's health").WaitAsync(stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Last is null ? Interval / 3 : Interval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public async Task StepAsync()
+    {
+        var state = MayReport(pool.Own()) ? await survey.ReadAsync() : null;
+        if (state is null || ReporterOf(state) != state.Own.Status.HostId)
+        {
+            Resign();
+            return;
+        }
+        Last = ProblemList.Of(state);
+        reportsSince ??= clock.GetTimestamp();
+        // Wait until the former reporter's last events have reached the log. Nothing is announced before then.
+        if (!hasAdopted && clock.GetElapsedTime(reportsSince.Value) >= Announcements.Settle)
+        {
+            announcements.Adopt(await ReadMarksAsync());
+            hasAdopted = true;
+        }
+        foreach (var announcement in announcements.Step(Last, state.IsIncomplete, clock.GetElapsedTime(0)))
+        {
+            await AnnounceAsync(announcement);
+        }
+    }
+
+    static bool MayReport(HostReport own)
+    {
+        var status = own.Status;
+        if (PoolState.ConditionOf(status) == HostCondition.Restarting)
+        {
+            return false;
+        }
+        // The SPM renews every 2 T + 0.5 s, and this node may notice that one interval later.
+        var isSpmLate = status.LeaderSilentSeconds > (4 * status.IoTimeoutSeconds) + 2;
+        return own.Leads || status.LeaderId is null || status.VacantSeconds is not null || status.LeaseMarginSeconds <= 0 || isSpmLate;
+    }
+
+    static int ReporterOf(PoolState state)
+    {
+        var able = state.Reports.FindAll(report => PoolState.ConditionOf(report.Status) != HostCondition.Restarting);
+        return (able.Find(report => report.Leads) ?? able.MinBy(report => report.Status.HostId) ?? state.Own).Status.HostId;
+    }
+
+    void Resign()
+    {
+        Last = null;
+        reportsSince = null;
+        hasAdopted = false;
+        announcements = new Announcements();
+    }
+
+    async Task<IEnumerable<ProblemMark>> ReadMarksAsync()
+    {
+        try
+        {
+            var events = await pool.EventsAsync(new EventsRequest(Kind: EventKind.Health));
+            return events.Select(one => one.Problem).OfType<ProblemMark>();
+        }
+        catch (Exception unread) when (unread is Refusal or IOException)
+        {
+            // It is better to announce a problem twice than not at all.
+            return [];
+        }
+    }
+
+    async Task AnnounceAsync(Announcement announcement)
+    {
+        var mark = announcement.Mark;
+        var titles = string.Join("; ", announcement.Problems.Select(problem => problem.Title).Distinct().Take(3));
+        var text = mark.Severity == Severity.Ok ? $"{mark.Code} has ended" : $"{mark.Code} ({mark.Severity}): {titles}";
+        var failures = await notify(announcement);
+        record(PoolEvent.Of(EventKind.Health, string.Join(". ", failures.Prepend(text))) with { Problem = mark });
+    }
+}

@@ -1,0 +1,67 @@
+namespace OvirtSpm.Api.Health;
+
+/// <summary>The one judgement of a pool's health. It depends only on its argument.</summary>
+static class ProblemList
+{
+    public static HealthReply Of(PoolState pool) => HealthReply.Of(
+    [
+        .. SpmProblems.Of(pool), .. NodeProblems.Of(pool), .. HostProblems.Of(pool), .. BackupProblems.Of(pool), .. StuckTasks(pool),
+        .. Forecast(pool), .. Unread(pool),
+    ]);
+
+    /// <summary>Whether the verdict depends on the volumes. That of a healthy pool without automatic backups does not.</summary>
+    public static bool NeedsDisks(PoolState pool)
+    {
+        var hasAbsentHost = pool.Members.Any(host => pool.ConditionOf(host) is not (HostCondition.Running or HostCondition.WithoutHostId));
+        return hasAbsentHost || pool.Reports.Exists(report =>
+            report.Backups is not []
+            || report.Warnings.Any(warning => VolumeNames.MentionsVolume(warning.Text))
+            || report.Tasks.Any(task => IsStuck(task, report, pool)));
+    }
+
+    /// <summary>A served backup makes no progress while its client reads it, which may take a night.</summary>
+    static bool IsStuck(TaskReply task, HostReport report, PoolState pool)
+    {
+        var limit = task.Guest?.Exports is not null || task.Kind == "download" ? TimeSpan.FromHours(24) : TimeSpan.FromMinutes(30);
+        return !task.HasEnded && (report.Status.Time ?? pool.Now) - task.Progressed > limit;
+    }
+
+    static IEnumerable<ProblemReply> StuckTasks(PoolState pool)
+    {
+        foreach (var report in pool.Reports)
+        {
+            foreach (var task in TaskList.WithoutSteps(report.Tasks, pool.Names).Where(task => IsStuck(task, report, pool)))
+            {
+                var disk = TaskList.SubjectOf(task, pool.Names);
+                var what = $"the task '{TaskList.KindOf(task)}' of '{disk}'";
+                var waits = task.Guest?.Waits ?? task.Details?.Waits;
+                var text = $"{what} has made no progress since {Words.Time(task.Progressed!.Value)}"
+                    + (waits is null ? "" : $": {pool.Names.Apply(waits).TrimEnd('.')}");
+                yield return new(ProblemCode.TaskStuck, Severity.Warning, $"{what} is stuck", text, $"spm task show {Shell.Word(task.Task)}")
+                {
+                    Hosts = [report.Status.Name], Disks = [disk], Guests = task.Guest is { } guest ? [guest.Name] : [],
+                };
+            }
+        }
+    }
+
+    /// <summary>This is only a note, because it extrapolates the last five minutes.</summary>
+    static IEnumerable<ProblemReply> Forecast(PoolState pool)
+    {
+        if (pool.Reports.Find(report => report.Leads)?.Status is not { Space: { Level: "ample", SecondsToFull: { } seconds } space } spm)
+        {
+            yield break;
+        }
+        // Only its own disks fill a LUN, so their growth is harmless while all of them fit at their maximum.
+        var mayFill = spm.Kind != "block" || space.PromisedBytes > space.SizeBytes;
+        if (mayFill && TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue)) is { TotalDays: < 7 } left)
+        {
+            var text = $"the pool will be full in {Words.Duration(left)} at the rate of the last minutes";
+            yield return new(ProblemCode.SpaceForecast, Severity.Note, text, text, "spm disk list");
+        }
+    }
+
+    static IEnumerable<ProblemReply> Unread(PoolState pool) => pool.Unread.OrderBy(one => one.Key).Select(one => new ProblemReply(
+        ProblemCode.Unchecked, Severity.Unknown, $"{one.Key} could not be checked",
+        $"{one.Key} could not be checked on '{pool.Own.Status.Name}': {one.Value}", "spm doctor") { Hosts = [pool.Own.Status.Name] });
+}

@@ -1,0 +1,26 @@
+using Microsoft.AspNetCore.Builder;
+using OvirtSpm.Api.Health;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>The pool's health, and the reports of backups on which it depends.</summary>
+static class HealthRoutes
+{
+    public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
+    {
+        var survey = new HealthSurvey(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
+        app.MapGet("/v1/health", Role.Viewer, async () => ProblemList.Of(await survey.ReadAsync()));
+        app.MapGet("/v1/backup-runs", Role.Viewer, () => node.Backups?.Runs ?? []);
+        app.MapPost("/v1/backup-runs", Role.Operator, "report the backup to '{directory}'", (BackupRunReply run) => Record(node, run));
+    }
+
+    static IReadOnlyList<BackupRunReply> Record(INodeService node, BackupRunReply run)
+    {
+        var runs = node.Backups?.Record(run) ?? [];
+        if (runs is [{ Error: { } error }, ..])
+        {
+            node.History.Note(PoolEvent.Of(EventKind.BackupFailed, $"the automatic backup failed: {error}"));
+        }
+        return runs;
+    }
+}

@@ -1,0 +1,183 @@
+using System.Reflection;
+using OvirtSpm.Contracts;
+using OvirtSpm.Tests.Doubles;
+
+namespace OvirtSpm.Api.Tests.Health;
+
+public sealed class ProblemListTests
+{
+    static readonly string[] Codes =
+        [.. typeof(ProblemCode).GetFields(BindingFlags.Public | BindingFlags.Static).Select(field => (string)field.GetRawConstantValue()!)];
+
+    /// <summary>The other codes belong to the warnings that a node has about itself.</summary>
+    static readonly Dictionary<string, Case> Cases = new()
+    {
+        [ProblemCode.NoSpm] = new(Severity.Critical, "h1", pool => pool[1].Answers = false, pool => pool[1].Answers = true),
+        [ProblemCode.NoSuccessor] = new(Severity.Warning, "h2", pool => pool[2].Maintenance = pool[3].Maintenance = true,
+            pool => pool[3].Maintenance = false),
+        [ProblemCode.HostLostWithDisks] = new(Severity.Critical, "db", pool => pool[2].State = "dead", pool => pool[2].State = "live"),
+        [ProblemCode.HostLost] = new(Severity.Warning, "h4", pool => pool.Hosts.Add(new(4) { State = "dead" }), pool => pool.Hosts.RemoveAt(3)),
+        [ProblemCode.NodeStopped] = new(Severity.Warning, "db", pool => pool[2].State = "free", pool => pool[2].State = "live"),
+        [ProblemCode.NoHostId] = new(Severity.Critical, "h2", pool => pool[2].Margin = 0, pool => pool[2].Margin = 70),
+        [ProblemCode.Restarting] = new(Severity.Note, "h2", pool => pool[2].Answers = pool[2].HoldsHostId = false,
+            pool => pool[2].Answers = true),
+        [ProblemCode.Maintenance] = new(Severity.Note, "h2", pool => pool[2].Maintenance = true, pool => pool[2].Maintenance = false),
+        [ProblemCode.Clock] = new(Severity.Warning, "h2", pool => pool[2].ClockAhead = TimeSpan.FromMinutes(-1),
+            pool => pool[2].ClockAhead = TimeSpan.FromSeconds(4)),
+        [ProblemCode.Versions] = new(Severity.Note, "h2", pool => pool[2].Build = "1.2.0", pool => pool[2].Build = "1.3.0"),
+        [ProblemCode.SpaceForecast] = new(Severity.Note, null, pool => pool.Space = pool.Space with { SecondsToFull = 86400 },
+            pool => pool.Space = pool.Space with { PromisedBytes = 100 }),
+        [ProblemCode.BackupFailed] = new(Severity.Warning, "h2", pool => pool[2].Runs.Add(Run(pool) with { Error = "not mounted" }),
+            pool => pool[2].Runs[0] = Run(pool)),
+        [ProblemCode.BackupOverdue] = new(Severity.Warning, "db", pool => pool[1].Backups.Add(TestPool.BackupOfDb(pool.Now.AddHours(-37))),
+            pool => pool[2].Backups.Add(TestPool.BackupOfDb(pool.Now.AddHours(-35)))),
+        [ProblemCode.BackupMissing] = new(Severity.Warning, "vm", pool => pool[1].Backups.Add(new(new("other"), pool.Now)),
+            pool => pool[1].Runs.Add(Run(pool) with { Excluded = ["v*"] })),
+        [ProblemCode.TaskStuck] = new(Severity.Warning, "db", pool => pool[2].Tasks.Add(Merge(pool.Now.AddMinutes(-31))),
+            pool => pool[2].Tasks[0] = Merge(pool.Now.AddMinutes(-29))),
+        [ProblemCode.Unchecked] = new(Severity.Unknown, "h2", pool => pool[2].Answers = false, pool => pool[2].Answers = true),
+    };
+
+    readonly TestPool pool = new(new ManualClock());
+
+    public static TheoryData<string> AllCodes => [.. Codes];
+
+    [Theory]
+    [MemberData(nameof(AllCodes))]
+    public async Task Each_code_is_raised_and_cleared_and_has_its_entry_in_the_manual(string code)
+    {
+        var warning = new WarningReply(WarningReply.Care, $"volume {TestPool.Db} has trouble") { Code = code };
+        var (severity, name, raise, clear) = Cases.GetValueOrDefault(code)
+            ?? new(Severity.Warning, "db", pool => pool[2].Warnings.Add(warning), pool => pool[2].Warnings.Clear());
+        Assert.Empty((await pool.JudgeAsync(on: 3)).Problems);
+
+        raise(pool);
+        var raised = await pool.JudgeAsync(on: 3);
+        var problem = Assert.Single(raised.Problems, one => one.Code == code);
+        Assert.Equal((severity, severity == Severity.Note ? Severity.Ok : severity), (problem.Severity, raised.Verdict));
+        Assert.Contains(name, problem.Hosts.Concat(problem.Guests).Concat(problem.Disks).DefaultIfEmpty());
+        Assert.DoesNotContain(TestPool.Db, problem.Text);
+
+        clear(pool);
+        var cleared = await pool.JudgeAsync(on: 3);
+        Assert.Equal(Severity.Ok, cleared.Verdict);
+        Assert.DoesNotContain(cleared.Problems, one => one.Code == code);
+        Assert.Contains($"| `{code}` |", await File.ReadAllTextAsync(Clone.At("docs/troubleshooting.md")));
+    }
+
+    [Theory]
+    [InlineData("live")]
+    [InlineData("dead")]
+    public async Task No_takeover_is_promised_while_the_only_other_host_is_in_maintenance_mode(string stateOfSpm)
+    {
+        pool.Hosts.RemoveAt(2);
+        pool[2].Maintenance = true;
+        pool[1].Answers = false;
+        pool[1].State = stateOfSpm;
+
+        var problem = (await pool.JudgeAsync(on: 2)).Problems[0];
+
+        Assert.Equal((ProblemCode.NoSpm, "spm host maintenance h2 off"), (problem.Code, problem.Command));
+        Assert.DoesNotContain("takes over", problem.Text);
+    }
+
+    [Theory]
+    [InlineData(5, Severity.Ok)]
+    [InlineData(51, Severity.Critical)]
+    public async Task An_election_is_a_problem_only_if_it_lasts(double seconds, string verdict)
+    {
+        pool.Leader = null;
+        pool.VacantSeconds = seconds;
+        Assert.Equal(verdict, (await pool.JudgeAsync(on: 2)).Verdict);
+    }
+
+    [Fact]
+    public async Task A_restart_is_quiet_in_each_phase_although_the_only_successor_has_a_guest_and_the_newest_backup()
+    {
+        pool.Hosts.RemoveAt(2);
+        pool[1].Backups.Add(TestPool.BackupOfDb(pool.Now.AddDays(-9)));
+        pool[2].Backups.Add(TestPool.BackupOfDb(pool.Now));
+        pool[1].Warnings.Add(new(WarningReply.Care, "cannot reach it") { Code = ProblemCode.Unreachable, HostId = 2 });
+        Action<TestHost>[] phases =
+        [
+            host => host.Answers = host.HoldsHostId = false,
+            host => (host.State, host.Since) = ("free", 20),
+            host => (host.State, host.Answers, host.Margin, host.RestartingSeconds) = ("unknown", true, 0, 15),
+        ];
+        foreach (var phase in phases)
+        {
+            phase(pool[2]);
+            Assert.Equal(ProblemCode.Restarting, Assert.Single((await pool.JudgeAsync()).Problems).Code);
+        }
+        pool[1].Warnings.Clear();
+        Assert.Equal(Severity.Ok, (await pool.JudgeAsync(on: 2)).Verdict);
+    }
+
+    [Fact]
+    public async Task Without_its_storage_a_host_still_asks_the_others_and_does_not_say_that_all_is_well()
+    {
+        pool.StorageHangs = true;
+        Assert.Equal(Severity.Unknown, (await pool.JudgeAsync(on: 3)).Verdict);
+
+        pool[2].Warnings.Add(new(WarningReply.Bad, "no usable path") { Code = ProblemCode.PathFailed });
+        Assert.Equal(Severity.Critical, (await pool.JudgeAsync(on: 3)).Verdict);
+    }
+
+    [Fact]
+    public async Task A_paused_guest_has_one_entry_that_names_its_disk_and_its_cause_once()
+    {
+        pool[2].Warnings.Add(new(WarningReply.Bad, $"volume {TestPool.Db} cannot be extended: no room") { Code = ProblemCode.ExtendRefused });
+        pool[2].Warnings.Add(Paused("vm", $"because volume {TestPool.Db} is out of space: no room"));
+
+        var problem = Assert.Single((await pool.JudgeAsync()).Problems);
+
+        Assert.Equal("on 'h2': guest 'vm' is paused because disk 'db' is out of space: no room", problem.Text);
+    }
+
+    [Fact]
+    public async Task Hundreds_of_paused_guests_share_an_entry()
+    {
+        pool[2].Warnings.AddRange(Enumerable.Range(0, 300).Select(number => Paused($"vm{number}", "on a storage error")));
+
+        var problem = Assert.Single((await pool.JudgeAsync()).Problems);
+
+        Assert.Equal(("300 guests are paused", 300), (problem.Title, problem.Guests.Count));
+        Assert.InRange(problem.Text.Length, 1, 200);
+    }
+
+    [Fact]
+    public async Task A_new_guest_waits_for_the_next_night_on_a_host_that_backs_up_all()
+    {
+        pool[1].Backups.Add(new(new("other"), pool.Now));
+        pool[2].Runs.Add(Run(pool));
+        Assert.Empty((await pool.JudgeAsync()).Problems);
+    }
+
+    [Fact]
+    public async Task A_dead_host_of_a_directory_needs_no_confirmation()
+    {
+        pool.Kind = "file";
+        pool[2].State = "dead";
+        Assert.DoesNotContain("confirm-dead", Assert.Single((await pool.JudgeAsync()).Problems).Text);
+    }
+
+    [Fact]
+    public async Task The_warning_of_an_earlier_release_counts_and_a_healthy_pool_lists_no_volumes()
+    {
+        pool[2].Warnings.Add(new(WarningReply.Bad, "something"));
+
+        var problem = Assert.Single((await pool.JudgeAsync()).Problems);
+
+        Assert.Equal((ProblemCode.Node, Severity.Critical, 0), (problem.Code, problem.Severity, pool.VolumeListings));
+    }
+
+    static WarningReply Paused(string guest, string why) =>
+        new(WarningReply.Bad, $"guest '{guest}' is paused {why}") { Code = ProblemCode.GuestPaused, Guest = guest };
+
+    static BackupRunReply Run(TestPool pool) => new(BackupRunReply.All, "/backup") { Ended = pool.Now };
+
+    static TaskReply Merge(DateTimeOffset progressed) => new("2-1", "merge", TestPool.Db, "running", 0.5, true) { Progressed = progressed };
+
+    /// <param name="Name">A host, guest or disk that the problem must name.</param>
+    sealed record Case(string Severity, string? Name, Action<TestPool> Raise, Action<TestPool> Clear);
+}

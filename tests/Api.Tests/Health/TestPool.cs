@@ -1,0 +1,110 @@
+using OvirtSpm.Api.Health;
+using OvirtSpm.Contracts;
+
+namespace OvirtSpm.Api.Tests.Health;
+
+/// <summary>A healthy pool in which h1 is the SPM, and the guest 'vm' runs on the disk 'db' on h2. A test changes what it is about.</summary>
+sealed class TestPool(TimeProvider clock, int hostCount = 3)
+{
+    public const string Db = "11111111-1111-4111-8111-111111111111";
+
+    public List<TestHost> Hosts { get; } = [.. Enumerable.Range(1, hostCount).Select(id => new TestHost(id))];
+
+    public int? Leader { get; set; } = 1;
+
+    public double? VacantSeconds { get; set; }
+
+    public string Kind { get; set; } = "block";
+
+    public SpaceReply Space { get; set; } = new(100, 50, PromisedBytes: 200, null, null, 0, 85, "ample");
+
+    public bool StorageHangs { get; set; }
+
+    public List<PoolEvent> Events { get; } = [];
+
+    public int VolumeListings { get; private set; }
+
+    public DateTimeOffset Now => clock.GetUtcNow();
+
+    public TestHost this[int hostId] => Hosts[hostId - 1];
+
+    public static BackupAgeReply BackupOfDb(DateTimeOffset since) => new(new BackedUpDisk("image", "db"), since);
+
+    public IPoolSource SeenFrom(int hostId) => new Source(this, this[hostId]);
+
+    public async Task<HealthReply> JudgeAsync(int on = 1) => ProblemList.Of(await new HealthSurvey(SeenFrom(on), clock).ReadAsync());
+
+    HostReport ReportOf(TestHost host)
+    {
+        var leads = host.Id == Leader && host.Margin > 0;
+        var status = new StatusReply(
+            "domain", host.Id, host.Name, leads ? HostReport.Leading : "following", 1, 1, host.Margin, Leader, $"h{Leader}", null, 1, 50, 10, 60,
+            "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind)
+        {
+            RestartingSeconds = host.RestartingSeconds, VacantSeconds = VacantSeconds,
+        };
+        GuestReply[] guests = host.Id == 2 ? [new("vm", "qmp", "running", [new(Db, "quiet", 1, 1, 1, 0, null, null, [])])] : [];
+        return new HostReport(status, guests, host.Tasks, host.Backups) { BackupRuns = host.Runs };
+    }
+
+    sealed class Source(TestPool pool, TestHost self) : IPoolSource
+    {
+        public Task<IReadOnlyList<HostReply>> HostsAsync() =>
+            pool.StorageHangs ? throw new IOException("the LUN has no path") : Task.FromResult(KnownHosts());
+
+        public IReadOnlyList<HostReply> KnownHosts() => pool.Hosts.ConvertAll(host => new HostReply(
+            host.Id, host.Name, host.State, 1, host.Name, host.Id == pool.Leader ? "spm" : "hsm", host.Since, null, host.Build, 0,
+            host.Maintenance));
+
+        public Task<IReadOnlySet<int>?> HeldHostIdsAsync() =>
+            Task.FromResult<IReadOnlySet<int>?>(pool.Hosts.Where(host => host.HoldsHostId).Select(host => host.Id).ToHashSet());
+
+        public Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request)
+        {
+            pool.VolumeListings++;
+            var db = new VolumeReply(Db, "image", null, "leaf", "db", "cow", "sparse", 1, 1, 1, 1, "ready", ["h2 (host id 2)"], []);
+            return Task.FromResult<IReadOnlyList<VolumeReply>>([db, db with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
+        }
+
+        public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Task.FromResult(request.Choose(pool.Events));
+
+        public HostReport Own() => pool.ReportOf(self);
+
+        public Task<HostReport?> AskAsync(HostReply host) => pool[host.HostId] is { Answers: true } other
+            ? Task.FromResult<HostReport?>(pool.ReportOf(other))
+            : throw Refusal.Unavailable("Connection refused.");
+    }
+}
+
+sealed class TestHost(int id)
+{
+    public int Id => id;
+
+    public string Name => $"h{id}";
+
+    public string State { get; set; } = "live";
+
+    public string Build { get; set; } = "1.3.0";
+
+    public double Since { get; set; } = 600;
+
+    public double Margin { get; set; } = 70;
+
+    public double? RestartingSeconds { get; set; }
+
+    public bool Answers { get; set; } = true;
+
+    public bool HoldsHostId { get; set; } = true;
+
+    public bool Maintenance { get; set; }
+
+    public TimeSpan ClockAhead { get; set; }
+
+    public List<WarningReply> Warnings { get; } = [];
+
+    public List<TaskReply> Tasks { get; } = [];
+
+    public List<BackupAgeReply> Backups { get; } = [];
+
+    public List<BackupRunReply> Runs { get; } = [];
+}
