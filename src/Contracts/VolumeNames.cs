@@ -29,7 +29,7 @@ public sealed partial class VolumeNames
     public IEnumerable<string> MentionedIn(string message) =>
         Mention().Matches(message).Select(mention => Find(mention.Groups["uuid"].Value)).OfType<string>().Distinct();
 
-    /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. The commands in a message keep their UUIDs.</summary>
+    /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. Commands keep their UUIDs.</summary>
     public string Apply(string message) => Mention().Replace(message, mention =>
     {
         if (Find(mention.Groups["uuid"].Value) is not { } name)

@@ -83,7 +83,8 @@ sealed class BackupAges : IBackupAges
             }
             var stored = run with
             {
-                Error = run.Error is { Length: > LongestError } error ? $"{string.Concat(error.EnumerateRunes().Take(LongestError))}…" : run.Error,
+                Error = run.Error is { Length: > LongestError } error
+                    ? $"{string.Concat(error.EnumerateRunes().Take(LongestError))}…" : run.Error,
                 Ended = clock.GetUtcNow(),
                 HasSucceeded = run.Error is null || Runs.Any(other => IsSameJob(other) && other.HasSucceeded == true),
             };

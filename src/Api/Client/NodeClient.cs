@@ -182,8 +182,10 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<TransferReply> BeginDownloadAsync(string reference, string request, string? since = null)
     {
-        string?[] query = [$"request={Uri.EscapeDataString(request)}", since is null ? null : $"since={Uri.EscapeDataString(since)}", purposeQuery];
-        return SendAsync<TransferReply>(HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/downloads?{string.Join('&', query.OfType<string>())}");
+        string?[] query =
+            [$"request={Uri.EscapeDataString(request)}", since is null ? null : $"since={Uri.EscapeDataString(since)}", purposeQuery];
+        return SendAsync<TransferReply>(
+            HttpMethod.Post, $"{PoolRoutes.Volume(reference)}/downloads?{string.Join('&', query.OfType<string>())}");
     }
 
     public Task<IReadOnlyList<ExtentReply>> ExtentsAsync(string transfer) => SendAsync<IReadOnlyList<ExtentReply>>(HttpMethod.Get, Transfer(transfer) + "/extents");
@@ -306,7 +308,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
 
-    public Task<IReadOnlyList<BackupRunReply>> BackupRunsAsync() => SendAsync<IReadOnlyList<BackupRunReply>>(HttpMethod.Get, "v1/backup-runs");
+    public Task<IReadOnlyList<BackupRunReply>> BackupRunsAsync() =>
+        SendAsync<IReadOnlyList<BackupRunReply>>(HttpMethod.Get, "v1/backup-runs");
 
     public Task<BackupRunReply[]> RecordAsync(BackupRunReply run) => SendAsync<BackupRunReply[]>(HttpMethod.Post, "v1/backup-runs", run);
 

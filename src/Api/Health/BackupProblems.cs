@@ -53,7 +53,8 @@ static class BackupProblems
 
     static IEnumerable<ProblemReply> Overdue(PoolState pool, DiskIndex disks, Dictionary<string, (BackupAgeReply Age, string Host)> newest)
     {
-        var guests = pool.Reports.SelectMany(report => report.Guests).SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
+        var guests = pool.Reports.SelectMany(report => report.Guests)
+            .SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
             .ToLookup(one => one.Volume, one => one.Name);
         var patterns = ExcludedPatterns(pool);
         var overdue = newest.Where(one => (pool.Now - one.Value.Age.Since).Duration() > BackupRunReply.Period)

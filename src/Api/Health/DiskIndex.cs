@@ -12,7 +12,8 @@ sealed class DiskIndex
         Tops = [.. DiskSummary.Of(volumes).Select(disk => disk.Top)];
         byVolume = Tops.ToDictionary(top => top.Volume);
         byHost = Tops.Where(top => top.Role != "template")
-            .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Name: NameOf(top))).ToLookup(one => one.HostId, one => one.Name);
+            .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Name: NameOf(top)))
+            .ToLookup(one => one.HostId, one => one.Name);
     }
 
     public VolumeNames Names { get; }

@@ -31,7 +31,8 @@ static class NodeProblems
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
         var problems = pool.Reports
-            .SelectMany(report => report.Warnings.Where(warning => !IsCovered(warning, report, pool)), (report, warning) => (report, warning))
+            .SelectMany(
+                report => report.Warnings.Where(warning => !IsCovered(warning, report, pool)), (report, warning) => (report, warning))
             .GroupBy(one => one.warning, one => one.report)
             .Select(same => Describe(same.Key, [.. same], pool));
         // The order of the codes above puts what guests suffer before its causes.
@@ -49,7 +50,8 @@ static class NodeProblems
         if (warning.Code == ProblemCode.ExtendRefused)
         {
             var cause = warning.Text[(warning.Text.IndexOf(": ", StringComparison.Ordinal) + 1)..];
-            return report.Warnings.Any(other => other.Code == ProblemCode.GuestPaused && other.Text.Contains(cause, StringComparison.Ordinal));
+            return report.Warnings.Any(other =>
+                other.Code == ProblemCode.GuestPaused && other.Text.Contains(cause, StringComparison.Ordinal));
         }
         var other = pool.Hosts.FirstOrDefault(host => host.HostId == warning.HostId);
         return warning.Code == ProblemCode.Unreachable && other is not null && pool.ConditionOf(other) != HostCondition.Running;

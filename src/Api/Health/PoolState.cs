@@ -29,7 +29,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     public double GraceSeconds => 30 + (2 * Own.Status.IoTimeoutSeconds);
 
     /// <summary>Some host is about to return or does not answer, so its problems may be missing.</summary>
-    public bool IsIncomplete => Unread.Count > 0 || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
+    public bool IsIncomplete =>
+        Unread.Count > 0 || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
 
     public HostCondition ConditionOf(HostReply host)
     {

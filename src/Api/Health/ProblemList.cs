@@ -37,7 +37,8 @@ static class ProblemList
                 var waits = task.Guest?.Waits ?? task.Details?.Waits;
                 var text = $"{what} has made no progress since {Words.Time(task.Progressed!.Value)}"
                     + (waits is null ? "" : $": {pool.Names.Apply(waits).TrimEnd('.')}");
-                yield return new(ProblemCode.TaskStuck, Severity.Warning, $"{what} is stuck", text, $"spm task show {Shell.Word(task.Task)}")
+                yield return new(
+                    ProblemCode.TaskStuck, Severity.Warning, $"{what} is stuck", text, $"spm task show {Shell.Word(task.Task)}")
                 {
                     Hosts = [report.Status.Name], Disks = [disk], Guests = task.Guest is { } guest ? [guest.Name] : [],
                 };

@@ -24,7 +24,8 @@ static class SpmProblems
     }
 
     /// <summary>A node knows the SPM lease only while it holds its host id.</summary>
-    static StatusReply? ViewOf(PoolState pool) => pool.Reports.Select(report => report.Status).FirstOrDefault(one => one.LeaseMarginSeconds > 0);
+    static StatusReply? ViewOf(PoolState pool) =>
+        pool.Reports.Select(report => report.Status).FirstOrDefault(one => one.LeaseMarginSeconds > 0);
 
     static HostReply? HolderOf(PoolState pool) =>
         ViewOf(pool)?.LeaderId is { } id ? pool.Hosts.FirstOrDefault(host => host.HostId == id) : null;
@@ -87,7 +88,8 @@ static class SpmProblems
     static (string Why, string Command, IReadOnlyList<string> Hosts)? Obstacle(PoolState pool, int? spm)
     {
         var others = pool.Members.Where(host => host.HostId != spm).ToList();
-        var running = others.FindAll(host => pool.ConditionOf(host) is HostCondition.Running or HostCondition.Restarting or HostCondition.Silent);
+        var running = others.FindAll(host =>
+            pool.ConditionOf(host) is HostCondition.Running or HostCondition.Restarting or HostCondition.Silent);
         if (others is [] || running.Exists(host => !host.Maintenance))
         {
             return null;

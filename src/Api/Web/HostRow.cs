@@ -24,7 +24,8 @@ sealed record HostRow(
     }
 
     /// <returns>Null as long as the next renewal is not late.</returns>
-    static double? Late(double? silentSeconds, StatusReply own) => silentSeconds > LateTimeouts * own.IoTimeoutSeconds ? Whole(silentSeconds) : null;
+    static double? Late(double? silentSeconds, StatusReply own) =>
+        silentSeconds > LateTimeouts * own.IoTimeoutSeconds ? Whole(silentSeconds) : null;
 
     static double? Whole(double? seconds) => seconds is { } exact ? Math.Floor(exact) : null;
 }

@@ -173,7 +173,8 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
             self = own.Status.HostId;
             answers[self] = new HostAnswer(own, null);
             var answered = answers.ToDictionary();
-            PoolPicture.Draw(Rows, new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() });
+            PoolPicture.Draw(
+                Rows, new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() });
             Rows.Put("history", Space.Samples);
         }
         drawn.TrySetResult();

@@ -35,7 +35,10 @@ static class BackupVerbs
     {
         Description = "accept a directory that was replaced or emptied since the last backup",
     };
-    static readonly Option<bool> existing = new("--existing") { Description = "fail if the directory does not exist, instead of creating it" };
+    static readonly Option<bool> existing = new("--existing")
+    {
+        Description = "fail if the directory does not exist, instead of creating it",
+    };
     static readonly Option<bool> skipVerify = new("--skip-verify")
     {
         Description = "do not read the earlier backups that an increment is based on",

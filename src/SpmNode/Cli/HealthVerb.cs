@@ -58,8 +58,10 @@ static class HealthVerb
     /// <remarks>Monitoring systems show the first line, and take whatever follows a vertical bar for performance data.</remarks>
     static string Describe(HealthReply health, bool namesDomains)
     {
-        var titles = health.Problems.Where(problem => problem.Severity != Severity.Note).Select(problem => problem.Title).Distinct().ToList();
-        var summary = string.Join("; ", titles.Take(3).DefaultIfEmpty("all is well")) + (titles.Count > 3 ? $"; {titles.Count - 3} more" : "");
+        var titles = health.Problems.Where(problem => problem.Severity != Severity.Note)
+            .Select(problem => problem.Title).Distinct().ToList();
+        var summary = string.Join("; ", titles.Take(3).DefaultIfEmpty("all is well"))
+            + (titles.Count > 3 ? $"; {titles.Count - 3} more" : "");
         List<string> lines = [$"{health.Verdict.ToUpperInvariant()}: {summary}"];
         foreach (var same in health.Problems.GroupBy(problem => (problem.Severity, problem.Code, problem.Text)))
         {

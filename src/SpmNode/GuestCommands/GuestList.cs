@@ -18,14 +18,16 @@ static class GuestList
     {
         var answers = await DomainQuery.AskAsync(
             TokenClient.OfUser, route.All, async node => await ReadAsync(await node.OnAsync(on)), DomainQuery.ScanTimeout);
-        var all = answers.SelectMany(answer => answer.Value ?? [], (answer, guest) => guest with { DomainName = answer.Domain.Name }).ToList();
+        var all = answers
+            .SelectMany(answer => answer.Value ?? [], (answer, guest) => guest with { DomainName = answer.Domain.Name }).ToList();
         var once = all.GroupBy(guest => (guest.Name, guest.Host)).SelectMany(same =>
             same.Where(guest => guest.Revision is not null).DefaultIfEmpty(same.First()));
         Print([.. once], asJson, namesDomains: true);
         // Not every domain has the host that --on names.
         var failed = answers.Where(answer => answer.Failure is { } why
             && (answers.All(other => other.Value is null) || why.Code is not (RefusalCode.NotFound or RefusalCode.Unsupported)));
-        return failed.Select(answer => Failures.Report($"domain '{answer.Domain.Name}': {answer.Failure!.Message}", $"{answer.Failure.Code}"))
+        return failed
+            .Select(answer => Failures.Report($"domain '{answer.Domain.Name}': {answer.Failure!.Message}", $"{answer.Failure.Code}"))
             .DefaultIfEmpty(0).Max();
     }
 
@@ -72,7 +74,8 @@ static class GuestList
         string[] columns = ["DOMAIN", "GUEST", "STATE", "HOST", "REVISION"];
         var first = namesDomains ? 0 : 1;
         Output.WriteTable(
-            columns[first..], guests.Select(one => new[] { one.DomainName!, one.Name, one.State, one.Host ?? "–", one.Revision ?? "–" }[first..]));
+            columns[first..],
+            guests.Select(one => new[] { one.DomainName!, one.Name, one.State, one.Host ?? "–", one.Revision ?? "–" }[first..]));
     }
 
     sealed record Watched(string Host, GuestReply Guest);

@@ -32,7 +32,8 @@ static class BackupDirectory
         }
         Directory.CreateDirectory(path);
         var marker = hasMarker ? before!.Marker : marks || before?.Marker is not null ? Mark(path) : null;
-        await (known is null ? Task.CompletedTask : node.RecordAsync(new BackupLocation(Environment.MachineName, path, mountPoint, marker)));
+        await (known is null ? Task.CompletedTask
+            : node.RecordAsync(new BackupLocation(Environment.MachineName, path, mountPoint, marker)));
     }
 
     /// <summary>One lock per disk, because all hosts may write to one directory at the same time.</summary>

@@ -27,7 +27,7 @@ sealed class BackupMetric(WorkflowContext context)
 
     public Task SucceedAsync(IEnumerable<BackupDisk> disks) => ReportAsync(disks, new(null, Succeeded: true));
 
-    /// <summary>Every domain learns what the run covers. Only the first that answers gets the error, so that it is announced once.</summary>
+    /// <summary>Every domain learns what the run covers. Only the first that answers gets the error, so it is announced once.</summary>
     public async Task EndAsync(IReadOnlyList<DomainNode> nodes, BackupRequest request, IReadOnlyList<Exception> failures)
     {
         if (!request.IsAutomatic)

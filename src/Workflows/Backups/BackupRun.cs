@@ -144,7 +144,8 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         {
             return unknown;
         }
-        return Refusal.NotFound($"'{name}' is a guest, not a disk. Back its disks up with --guest {Shell.Word(name)}.").Because(unknown.Reason);
+        return Refusal.NotFound($"'{name}' is a guest, not a disk. Back its disks up with --guest {Shell.Word(name)}.")
+            .Because(unknown.Reason);
     }
 
     /// <summary>A backup of the outdated disk would become the newest one of the current disk.</summary>

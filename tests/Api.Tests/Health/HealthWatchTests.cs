@@ -16,7 +16,8 @@ public sealed class HealthWatchTests
     public HealthWatchTests()
     {
         pool = new TestPool(clock);
-        watches = pool.Hosts.ConvertAll(host => new HealthWatch(pool.SeenFrom(host.Id), pool.Events.Add, news => NotifyAsync(host, news), clock));
+        watches = pool.Hosts.ConvertAll(host =>
+            new HealthWatch(pool.SeenFrom(host.Id), pool.Events.Add, news => NotifyAsync(host, news), clock));
     }
 
     [Fact]

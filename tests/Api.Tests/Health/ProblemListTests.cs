@@ -16,7 +16,8 @@ public sealed class ProblemListTests
         [ProblemCode.NoSuccessor] = new(Severity.Warning, "h2", pool => pool[2].Maintenance = pool[3].Maintenance = true,
             pool => pool[3].Maintenance = false),
         [ProblemCode.HostLostWithDisks] = new(Severity.Critical, "db", pool => pool[2].State = "dead", pool => pool[2].State = "live"),
-        [ProblemCode.HostLost] = new(Severity.Warning, "h4", pool => pool.Hosts.Add(new(4) { State = "dead" }), pool => pool.Hosts.RemoveAt(3)),
+        [ProblemCode.HostLost] = new(Severity.Warning, "h4", pool => pool.Hosts.Add(new(4) { State = "dead" }),
+            pool => pool.Hosts.RemoveAt(3)),
         [ProblemCode.NodeStopped] = new(Severity.Warning, "db", pool => pool[2].State = "free", pool => pool[2].State = "live"),
         [ProblemCode.NoHostId] = new(Severity.Critical, "h2", pool => pool[2].Margin = 0, pool => pool[2].Margin = 70),
         [ProblemCode.Restarting] = new(Severity.Note, "h2", pool => pool[2].Answers = pool[2].HoldsHostId = false,
@@ -126,7 +127,8 @@ public sealed class ProblemListTests
     [Fact]
     public async Task A_paused_guest_has_one_entry_that_names_its_disk_and_its_cause_once()
     {
-        pool[2].Warnings.Add(new(WarningReply.Bad, $"volume {TestPool.Db} cannot be extended: no room") { Code = ProblemCode.ExtendRefused });
+        pool[2].Warnings.Add(
+            new(WarningReply.Bad, $"volume {TestPool.Db} cannot be extended: no room") { Code = ProblemCode.ExtendRefused });
         pool[2].Warnings.Add(Paused("vm", $"because volume {TestPool.Db} is out of space: no room"));
 
         var problem = Assert.Single((await pool.JudgeAsync()).Problems);

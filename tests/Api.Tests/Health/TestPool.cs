@@ -3,7 +3,7 @@ using OvirtSpm.Contracts;
 
 namespace OvirtSpm.Api.Tests.Health;
 
-/// <summary>A healthy pool in which h1 is the SPM, and the guest 'vm' runs on the disk 'db' on h2. A test changes what it is about.</summary>
+/// <summary>A healthy pool in which h1 is the SPM, and the guest 'vm' runs on the disk 'db' on h2.</summary>
 sealed class TestPool(TimeProvider clock, int hostCount = 3)
 {
     public const string Db = "11111111-1111-4111-8111-111111111111";
@@ -38,7 +38,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
     {
         var leads = host.Id == Leader && host.Margin > 0;
         var status = new StatusReply(
-            "domain", host.Id, host.Name, leads ? HostReport.Leading : "following", 1, 1, host.Margin, Leader, $"h{Leader}", null, 1, 50, 10, 60,
+            "domain", host.Id, host.Name, leads ? HostReport.Leading : "following", 1, 1, host.Margin, Leader, $"h{Leader}", null,
+            1, 50, 10, 60,
             "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind)
         {
             RestartingSeconds = host.RestartingSeconds, VacantSeconds = VacantSeconds,
@@ -63,7 +64,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
         {
             pool.VolumeListings++;
             var db = new VolumeReply(Db, "image", null, "leaf", "db", "cow", "sparse", 1, 1, 1, 1, "ready", ["h2 (host id 2)"], []);
-            return Task.FromResult<IReadOnlyList<VolumeReply>>([db, db with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
+            return Task.FromResult<IReadOnlyList<VolumeReply>>(
+                [db, db with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
         }
 
         public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Task.FromResult(request.Choose(pool.Events));

@@ -64,7 +64,8 @@ public sealed class NodeHealthTests
         var top = await node.Client.AskAsync(new GetVolumeRequest("payroll"));
         await node.Client.AskAsync(new VolumeChange.Revert(top.Parent!) { Volume = top.Volume });
         await NodeCluster.WaitAsync("the event has the names", async () =>
-            (await RunAsync(node, "events --kind operator")).Output.Contains("revert 'payroll' 'payroll@monday'", StringComparison.Ordinal));
+            (await RunAsync(node, "events --kind operator")).Output
+                .Contains("revert 'payroll' 'payroll@monday'", StringComparison.Ordinal));
     }
 
     /// <summary>What a terminal of 60 columns shows after the command, with its wrapped lines joined.</summary>

@@ -36,7 +36,8 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
         await UntilAsync(role.NextPoll);
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
         Assert.Contains("no longer SPM: this host reaches 0 of 2 other hosts over the network, and another host reaches 1", log);
-        Assert.Contains(role.Warnings.Select(one => one.Text), problem => problem.Contains("Check this host's network", StringComparison.Ordinal));
+        Assert.Contains(role.Warnings.Select(one => one.Text),
+            problem => problem.Contains("Check this host's network", StringComparison.Ordinal));
         var freeSince = clock.GetElapsedTime(0);
         await UntilAsync(() => role.Term is not null);
         Assert.InRange(clock.GetElapsedTime(0) - freeSince, ElectionDelay.SickWait - TimeSpan.FromSeconds(1), ElectionDelay.SickWait + TimeSpan.FromSeconds(5));

@@ -170,7 +170,8 @@ public sealed class MembershipTests
         await AsyncWait.UntilAsync(() =>
         {
             clock.Pass(TimeSpan.FromMilliseconds(10));
-            return role.Warnings.Select(one => one.Text).Any(problem => problem.Contains("but could not take over the pool", StringComparison.Ordinal));
+            return role.Warnings.Select(one => one.Text)
+                .Any(problem => problem.Contains("but could not take over the pool", StringComparison.Ordinal));
         });
         // From here on no time passes: whatever waits for it does not happen.
         await AsyncWait.UntilAsync(() => member.SpmLease!.HeldVersion == 0);

@@ -24,7 +24,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Hosts[1].Warnings.Add(new("note", "no watchdog: a write may land late"));
         await using var served = await ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("Guest 'web-1' is paused, and a path to the storage has failed");
+        await Expect(page.GetByRole(AriaRole.Heading).First)
+            .ToHaveTextAsync("Guest 'web-1' is paused, and a path to the storage has failed");
         await Expect(page.Locator("#warnings li").Nth(1))
             .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostbpath-failed");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");

@@ -31,10 +31,12 @@ function problemsOf({ reply, error }) {
 }
 
 function draw(replies, verdicts) {
-  const domains = replies.map((domain) => ({ ...domain, problems: problemsOf(verdicts.find(({ name }) => name === domain.name) ?? domain) }));
+  const domains = replies.map((domain) =>
+    ({ ...domain, problems: problemsOf(verdicts.find(({ name }) => name === domain.name) ?? domain) }));
   find('domains').hidden = false;
   otherDomains = domains.filter(({ name }) => name !== (chosenDomain ?? domains[0].name));
-  list(find('domains'), domains, ({ name }) => name, () => make('a', '', make('strong'), make('span')), (link, { name, reply, error, problems }) => {
+  list(find('domains'), domains, ({ name }) => name, () => make('a', '', make('strong'), make('span')),
+    (link, { name, reply, error, problems }) => {
     const severity = problems.find((problem) => problem.severity !== 'note')?.severity;
     link.href = `/?domain=${encodeURIComponent(name)}`;
     link.title = error ?? '';
