@@ -260,7 +260,7 @@ prepare_tools() {
     [[ $asked == *' uml '* && -z ${SPM_UML:-} ]] && missing="$missing user-mode-linux"
 
     for command in $missing; do
-        say "missing: $command (Debian package ${package_of[$command]:-$command}); what is checked with it will be skipped."
+        say "missing: $command (Debian package ${package_of[$command]:-$command}), which is needed for some of this."
     done
 }
 

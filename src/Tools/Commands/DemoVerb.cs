@@ -35,11 +35,12 @@ static class DemoVerb
                 + "the SPM is proven dead",
         }.AcceptOnlyFromAmong("quick", "proven");
         var keep = new Option<string?>("--keep") { Description = "keep the LUN and the logs in this directory" };
+        var stay = new Option<bool>("--stay") { Description = "leave the pool running with writing guests, to try it out; Ctrl-C ends it" };
         var json = new Option<bool>("--json") { Description = "print only the summary, as one line of JSON" };
         var verb = new Command("demo",
             "Run several nodes and two guests on this machine, kill the SPM, and verify the result with other tools.")
         {
-            hosts, seconds, kind, takeover, lun, keep, json,
+            hosts, seconds, kind, takeover, lun, keep, stay, json,
         };
         verb.SetAction((parsed, stop) =>
         {
@@ -53,7 +54,18 @@ static class DemoVerb
             {
                 throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover or --kind.");
             }
-            return parsed.GetValue(kind) is "btrfs" or "thin" ? MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop) : DemoRun.RunAsync(options.Validated(), stop);
+            var isLocal = parsed.GetValue(kind) is "btrfs" or "thin";
+            if (parsed.GetValue(stay) && (isLocal || options.Json || parsed.GetValue(takeover) == "proven"))
+            {
+                throw Refusal.Invalid("--stay cannot be combined with --json, --takeover proven or local storage.");
+            }
+            if (isLocal)
+            {
+                return MachinesDemo.RunAsync(parsed.GetValue(kind)!, options, stop);
+            }
+            options = options.Validated();
+            DemoQemu.RequireInstalled();
+            return parsed.GetValue(stay) ? StayingDemo.RunAsync(options, stop) : DemoRun.RunAsync(options, stop);
         });
         return verb;
     }

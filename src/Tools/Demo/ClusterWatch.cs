@@ -39,6 +39,10 @@ sealed class ClusterWatch(IReadOnlyList<NodeProcess> nodes)
 
     public static bool IsLeading(StatusReply? status) => string.Equals(status?.Role, Leading, StringComparison.OrdinalIgnoreCase);
 
+    public Task WaitForElectionAsync(CancellationToken stop) => WaitForAsync(
+        "leader known to all hosts", _ => Leader is { } leader && nodes.All(node => StatusOf(node)?.LeaderId == leader.HostId),
+        TimeSpan.FromSeconds(90), stop);
+
     /// <summary>Polls all running nodes until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {

@@ -30,6 +30,17 @@ sealed class DemoQemu : IAsyncDisposable
     /// <summary>The QMP socket that is free for the node.</summary>
     public string WatchSocket { get; }
 
+    /// <exception cref="Refusal">A program that the demo cannot do without is missing.</exception>
+    public static void RequireInstalled()
+    {
+        string[] missing = [.. new[] { emulator.Program, "qemu-img" }.Where(program => ProcessRunner.Find(program) is null)];
+        if (missing is not [])
+        {
+            throw Refusal.Unavailable($"the demo needs QEMU, and finds no {string.Join(" and no ", missing)}. On Debian or Ubuntu, run: "
+                + $"sudo apt install {emulator.Package} qemu-utils");
+        }
+    }
+
     /// <param name="name">Must be short, because it is part of socket paths.</param>
     /// <param name="blockDevice">The <c>-blockdev</c> options from the volume's activation.</param>
     /// <exception cref="Refusal">QEMU is missing or cannot open the volume; the message includes its output.</exception>

@@ -24,6 +24,11 @@ static class DemoRun
         return summary.Passed && broken.Count == 0 ? 0 : 1;
     }
 
+    static string DescribeFailover(DemoSummary summary) => $"{summary.FailoverSeconds:0.00} s"
+        + (summary.FailoverSeconds > summary.FailoverBoundSeconds
+            ? $", which is more than the {summary.FailoverBoundSeconds:0.0} s that an idle machine needs at most"
+            : "");
+
     static void Print(DemoOptions options, DemoSummary summary)
     {
         if (options.Json)
@@ -47,7 +52,7 @@ static class DemoRun
             ],
             ["guest write errors", $"{summary.GuestWriteErrors}"],
             ["slowest write", $"{summary.SlowestWriteMilliseconds:0} ms (including the failover)"],
-            ["failover", $"{summary.FailoverSeconds:0.00} s, bound {summary.FailoverBoundSeconds:0.0} s"],
+            ["failover", DescribeFailover(summary)],
             ["commits", $"{summary.Commits}, {summary.RequestsPerCommit:0.00} requests each"],
         ]);
         if (options.Keep is { } kept)

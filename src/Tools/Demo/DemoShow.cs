@@ -20,14 +20,15 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
 
     static readonly LeaseTiming Demo = new(TimeSpan.FromSeconds(1), TimeSpan.Zero), Usual = new(TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(60));
 
-    static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(90), WritingTimeout = TimeSpan.FromMinutes(3);
+    static readonly TimeSpan WritingTimeout = TimeSpan.FromMinutes(3);
 
     readonly List<string> broken = [];
 
     public async Task<(DemoSummary Summary, IReadOnlyList<string> Broken)> RunAsync(CancellationToken stop)
     {
         ExplainTimeouts();
-        var lun = await CreateDomainAsync(stop);
+        string[] settings = options.IsQuick ? ["--takeover", "quick"] : ["--io-timeout", "1", "--watchdog-timeout", "0"];
+        var lun = await new DemoDomain(options, view, run, children).CreateAsync(LunBytes, settings, stop);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var nodes = await Task.WhenAll(Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
         var cluster = new ClusterWatch(nodes);
@@ -36,7 +37,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         List<DemoGuest> guests = [];
         try
         {
-            await cluster.WaitForAsync("leader known to all hosts", Agreed, ElectionTimeout, stop);
+            await cluster.WaitForElectionAsync(stop);
             view.Report($"{cluster.Leader!.Name} is the SPM, epoch {cluster.StatusOf(cluster.Leader)!.Epoch}");
             var bound = options.IsQuick ? QuickBoundSeconds : cluster.StatusOf(cluster.Leader)!.FailoverBoundSeconds;
             var killAfter = options.Writing * KillAfter;
@@ -96,47 +97,6 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
                 + "and guests that need space meanwhile are paused, unless the pool has quick takeover, as after 'spm init'");
     }
 
-    async Task<string> CreateDomainAsync(CancellationToken stop)
-    {
-        if (options.OnFiles)
-        {
-            return await CreateDirectoryAsync(stop);
-        }
-        var lun = options.Lun is { } chosen ? Path.GetFullPath(chosen) : Path.Combine(run.Data, "lun");
-        if (options.Lun is null)
-        {
-            await using var file = new FileStream(lun, FileMode.CreateNew, FileAccess.Write);
-            file.SetLength(LunBytes);
-        }
-        // 'spm domain create' refuses a device that is not empty, and reports what it found.
-        string[] settings = options.IsQuick ? ["--takeover", "quick"] : ["--io-timeout", "1", "--watchdog-timeout", "0"];
-        var created = await children.RunAsync(
-            NodeProcess.ProgramPath, ["domain", "create", "--lun", lun, .. settings], TimeSpan.FromMinutes(2), stop);
-        if (created.ExitCode != 0)
-        {
-            throw Refusal.Conflict($"{created.Message} The demo requires an empty LUN and never wipes one.");
-        }
-        view.Report($"created a storage domain on {lun}");
-        return lun;
-    }
-
-    async Task<string> CreateDirectoryAsync(CancellationToken stop)
-    {
-        var (parent, domain) = (options.Lun is { } chosen ? Path.GetFullPath(chosen) : Path.Combine(run.Data, "share"), Guid.NewGuid());
-        Directory.CreateDirectory(parent);
-        var created = await children.RunAsync(
-            NodeProcess.ProgramPath, ["domain", "create", "--kind", "file", "--domain", parent, "--uuid", $"{domain}", "--io-timeout", "1"], TimeSpan.FromMinutes(2), stop);
-        if (created.ExitCode != 0)
-        {
-            throw Refusal.Conflict(created.Message);
-        }
-        view.Report($"created a storage domain in {parent}");
-        return Path.Combine(parent, $"{domain}");
-    }
-
-    static bool Agreed(ClusterWatch cluster) =>
-        cluster.Leader is { } leader && cluster.Nodes.All(node => cluster.StatusOf(node)?.LeaderId == leader.HostId);
-
     async Task StartGuestsAsync(ClusterWatch cluster, WritePlan plan, List<DemoGuest> guests, CancellationToken stop)
     {
         var followers = cluster.Nodes.Where(node => node != cluster.Leader).Take(2).ToArray();
@@ -168,7 +128,7 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
                     $"no host took over from {failover.Killed.Name} within three times the bound of {failover.BoundSeconds:0.0} s; "
                     + "--keep DIR keeps the logs.");
             }
-            view.Report($"{successor.Name} is the SPM after {failover.Seconds:0.00} s (bound {failover.BoundSeconds:0.0} s)");
+            view.Report($"{successor.Name} is the SPM after {failover.Seconds:0.00} s");
             recovered.SetResult();
             await Task.WhenAll(writers);
             return failover;

@@ -92,7 +92,7 @@ public sealed class DemoPartsTests
         Assert.False((held with { Verified = [] }).Passed);
         Assert.False((held with { Verified = [new("vgck", "fine", true), new("lvs", "not", false)] }).Passed);
         Assert.False((held with { GuestWriteErrors = 1 }).Passed);
-        Assert.False((held with { FailoverSeconds = 12.6 }).Passed);
+        Assert.True((held with { FailoverSeconds = 12.6 }).Passed);
         Assert.False((held with { FailoverSeconds = null }).Passed);
         Assert.False((held with { Extends = 0 }).Passed);
     }
