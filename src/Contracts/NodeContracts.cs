@@ -61,6 +61,9 @@ public sealed record StatusReply(
     /// <summary>The time since the node began to start or to stop; null once it has joined, until it is told to stop.</summary>
     public double? RestartingSeconds { get; init; }
 
+    /// <summary>The time since the node first acquired its host id; null until then.</summary>
+    public double? JoinedSeconds { get; init; }
+
     /// <summary>The time for which this node has seen the SPM lease available.</summary>
     public double? VacantSeconds { get; init; }
 

@@ -79,7 +79,9 @@ sealed class BackupAges : IBackupAges
             if (run.Error is null)
             {
                 // A job that has never worked was probably mistyped, and this run is its correction.
-                kept = kept.Where(other => other.HasSucceeded == true);
+                // A backup of single disks does not correct one of the whole host.
+                var isPartial = run.Selection != BackupRunReply.All;
+                kept = kept.Where(other => other.HasSucceeded == true || (isPartial && other.Selection == BackupRunReply.All));
             }
             var stored = run with
             {

@@ -29,9 +29,11 @@ sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
     /// <summary>Called from the guest's loop after every change.</summary>
     public void OnChanged(GuestState state)
     {
-        var why = state.Disks.Any(disk => disk.PausedForSpace)
-            ? "a disk needs space and has not been extended"
-            : state.IsPausedOnError ? "I/O on a disk failed" : null;
+        var why = state.IsPausedOnError ? "I/O on a disk failed" : null;
+        if (state.Disks.FirstOrDefault(disk => disk.PausedForSpace) is { } full)
+        {
+            why = $"volume {full.Volume.Volume} needs space and has not been extended";
+        }
         if (why is not null && since is null)
         {
             since = clock.GetTimestamp();

@@ -35,8 +35,9 @@ sealed class SpaceMonitor(TimeProvider clock, ILogger log)
         }
         else if (step.Now.Level < step.Before)
         {
+            var change = step.Now.Level == SpaceLevel.Ample ? "has recovered" : "has increased, but is still low";
             Report(LogLevel.Information,
-                $"free space has recovered: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
+                $"free space {change}: {SizeText.Format(space.FreeBytes)} of {SizeText.Format(space.SizeBytes)} are free");
         }
     }
 

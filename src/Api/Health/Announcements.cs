@@ -13,6 +13,10 @@ sealed class Announcements
     /// <summary>While a host is away, its problems are out of sight but have not ended.</summary>
     static readonly TimeSpan SettleWhileIncomplete = TimeSpan.FromMinutes(5);
 
+    /// <summary>Only a host's own node can tell whether these problems have ended.</summary>
+    static readonly string[] OfOneHost =
+        [ProblemCode.GuestPaused, ProblemCode.ExtendRefused, ProblemCode.PathFailed, ProblemCode.BackupFailed];
+
     readonly Dictionary<string, ProblemMark> announced = [];
     readonly Dictionary<string, TimeSpan> changedSince = [];
 
@@ -30,13 +34,26 @@ sealed class Announcements
     public List<Announcement> Step(HealthReply health, bool isIncomplete, TimeSpan now)
     {
         var current = health.Problems.Where(problem => problem.Severity != Severity.Note).ToLookup(problem => problem.Code);
+        var isHostAway = current.Contains(ProblemCode.NodeStopped) || current.Contains(ProblemCode.HostLostWithDisks)
+            || current.Contains(ProblemCode.Unchecked);
         List<Announcement> due = [];
         foreach (var code in current.Select(same => same.Key).Union(announced.Keys).Union(changedSince.Keys).ToList())
         {
             var mark = MarkOf(code, [.. current[code]]);
+            var mayBeHidden = isHostAway && OfOneHost.Contains(code);
+            if (mayBeHidden && mark.Severity == Severity.Ok)
+            {
+                changedSince.Remove(code);
+                continue;
+            }
             if (!IsNews(mark))
             {
                 changedSince.Remove(code);
+                if (!isIncomplete && !mayBeHidden)
+                {
+                    // A problem that has eased is announced again when it gets worse.
+                    Keep(mark);
+                }
                 continue;
             }
             changedSince.TryAdd(code, now);

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Client;
 using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Api.Health;
@@ -30,7 +31,11 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
 
     /// <summary>Some host is about to return or does not answer, so its problems may be missing.</summary>
     public bool IsIncomplete =>
-        Unread.Count > 0 || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
+        Unread.Count > 0 || IsNewcomer || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
+
+    /// <summary>Other hosts accept this node only after their next renewal. Until then, their silence proves nothing.</summary>
+    bool IsNewcomer =>
+        ConditionOf(Own.Status) == HostCondition.Restarting || Own.Status.JoinedSeconds < (2 * Own.Status.IoTimeoutSeconds) + 5;
 
     public HostCondition ConditionOf(HostReply host)
     {
@@ -47,11 +52,11 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         {
             return HostCondition.Lost;
         }
-        if (host.Kind == "joining" || answer is { HasLeft: true })
+        if (host.Kind == "joining" || answer is { HasLeft: true } or { Silence: MemberHandler.Joining })
         {
             return HostCondition.Restarting;
         }
-        return answer is null ? HostCondition.Running : HostCondition.Silent;
+        return answer is null || IsNewcomer ? HostCondition.Running : HostCondition.Silent;
     }
 
     public static HostCondition ConditionOf(StatusReply status)

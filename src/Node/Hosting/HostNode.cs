@@ -20,6 +20,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     ITerm? poolTerm;
     SeenHosts? hosts;
     long? restartingSince = clock.GetTimestamp();
+    long? joinedAt;
 
     public IControlArea ControlArea => membership.ControlArea;
 
@@ -86,6 +87,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     /// <inheritdoc cref="StatusReply.RestartingSeconds"/>
     public TimeSpan? RestartingFor => restartingSince is { } since ? clock.GetElapsedTime(since) : null;
+
+    /// <inheritdoc cref="StatusReply.JoinedSeconds"/>
+    public TimeSpan? JoinedFor => joinedAt is { } since ? clock.GetElapsedTime(since) : null;
 
     public ILogger Log => log;
 
@@ -216,6 +220,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             var dropping = DropUnmarkedAsync(stop).NoteDefects("closing unmarked volumes");
             if (first)
             {
+                joinedAt = clock.GetTimestamp();
                 restartingSince = stop.IsCancellationRequested ? restartingSince : null;
                 joined();
                 first = false;

@@ -96,6 +96,7 @@ sealed class NodeService : INodeService
             PendingUpgrades: GuestOperations?.Libvirt.Upgrades.Describe())
         {
             RestartingSeconds = node.RestartingFor is { } restarting ? Math.Round(restarting.TotalSeconds, 1) : null,
+            JoinedSeconds = node.JoinedFor is { } joined ? Math.Round(joined.TotalSeconds, 1) : null,
             VacantSeconds = node.SpmRole?.VacantFor is { } vacant ? Math.Round(vacant.TotalSeconds, 1) : null,
             WhyNoSuccessor = silence?.WhyNoSuccessor,
         };

@@ -106,13 +106,15 @@ static class GuestVerbs
                 })));
         // Reasons are too long for a column, so print them below the table.
         foreach (var (what, why) in guests.SelectMany(guest =>
-            guest.Disks.Select(disk => ($"{guest.Name}, {NameOf(disk)}", disk.Why)).Prepend((guest.Name, guest.Why))))
+            guest.Disks.Select(disk => ($"{guest.Name}, {NameOf(disk)}", CauseOf(disk))).Prepend((guest.Name, guest.Why))))
         {
             if (!string.IsNullOrWhiteSpace(why))
             {
                 Console.Out.WriteLine(PlainText.Line($"{what}: {why}"));
             }
         }
+
+        static string? CauseOf(GuestDiskReply disk) => disk.Why is { } refusal ? ExtendCause.Of(refusal, disk.Volume) : null;
     }
 
     static Task<NodeClient> At(ParseResult parsed) => CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(10)).OnAsync(parsed.GetValue(on));

@@ -51,6 +51,31 @@ public sealed class HealthWatchTests
     }
 
     [Fact]
+    public async Task A_problem_that_has_eased_is_announced_when_it_gets_worse_again()
+    {
+        pool[2].Warnings.Add(FailedPath);
+        pool[3].Warnings.Add(FailedPath);
+        await PassAsync(60);
+        pool[2].Warnings.Clear();
+        await PassAsync(60);
+        pool[1].Warnings.Add(FailedPath);
+        await PassAsync(60);
+
+        Assert.Equal(["h1: path-failed warning", "h1: path-failed warning"], announced);
+    }
+
+    [Fact]
+    public async Task A_problem_does_not_end_while_the_node_that_reported_it_is_stopped_with_disks_in_use()
+    {
+        pool[2].Warnings.Add(FailedPath);
+        await PassAsync(60);
+        pool[2].State = "free";
+        await PassAsync(900);
+
+        Assert.Equal(["h1: path-failed warning", "h1: node-stopped warning"], announced);
+    }
+
+    [Fact]
     public async Task A_problem_does_not_end_while_its_host_restarts()
     {
         pool[3].Warnings.Add(FailedPath);

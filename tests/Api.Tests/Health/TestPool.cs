@@ -42,7 +42,7 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
             1, 50, 10, 60,
             "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind)
         {
-            RestartingSeconds = host.RestartingSeconds, VacantSeconds = VacantSeconds,
+            RestartingSeconds = host.RestartingSeconds, JoinedSeconds = host.JoinedSeconds, VacantSeconds = VacantSeconds,
         };
         GuestReply[] guests = host.Id == 2 ? [new("vm", "qmp", "running", [new(Db, "quiet", 1, 1, 1, 0, null, null, [])])] : [];
         return new HostReport(status, guests, host.Tasks, host.Backups) { BackupRuns = host.Runs };
@@ -93,6 +93,8 @@ sealed class TestHost(int id)
     public double Margin { get; set; } = 70;
 
     public double? RestartingSeconds { get; set; }
+
+    public double JoinedSeconds { get; set; } = 600;
 
     public bool Answers { get; set; } = true;
 

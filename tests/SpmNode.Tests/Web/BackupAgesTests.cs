@@ -45,4 +45,13 @@ public sealed class BackupAgesTests : IDisposable
         Assert.Equal([("/backup", null), ("/offsite", "not mounted")], restarted.Runs.Select(run => (run.Directory, run.Error)));
         Assert.All(restarted.Record(offsite), run => Assert.Null(run.Error));
     }
+
+    [Fact]
+    public void A_backup_of_one_disk_does_not_hide_a_nightly_backup_that_has_never_worked()
+    {
+        var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        ages.Record(new BackupRunReply("--all", "/backup", Error: "does not exist"));
+
+        Assert.Contains(ages.Record(new BackupRunReply("db", "/other")), run => run.Error == "does not exist");
+    }
 }
