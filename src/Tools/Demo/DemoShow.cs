@@ -30,7 +30,8 @@ sealed class DemoShow(DemoOptions options, IDemoView view, DemoBoard board, RunD
         string[] settings = options.IsQuick ? ["--takeover", "quick"] : ["--io-timeout", "1", "--watchdog-timeout", "0"];
         var lun = await new DemoDomain(options, view, run, children).CreateAsync(LunBytes, settings, stop);
         using var watching = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var nodes = await Task.WhenAll(Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
+        var nodes = await Task.WhenAll(
+            Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
         var cluster = new ClusterWatch(nodes);
         board.Cluster = cluster;
         var watch = cluster.RunAsync(watching.Token);

@@ -31,7 +31,8 @@ sealed class StayingDemo(DemoOptions options, RunDirectory run, ChildProcesses c
     async Task ServeAsync(CancellationToken stop)
     {
         var domain = await new DemoDomain(options, view, run, children).CreateAsync(LunBytes, Settings, stop);
-        var nodes = await Task.WhenAll(Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, domain, id, stop)));
+        var nodes = await Task.WhenAll(
+            Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, domain, id, stop)));
         List<DemoGuest> guests = [];
         try
         {

@@ -60,7 +60,8 @@ public sealed class DemoInterop : IDisposable
         DemoTools.Need("qemu-system-x86_64", "qemu-img");
         using var run = StartWith(["--stay"]);
         List<string> suggestions = [];
-        while (await run.StandardOutput.ReadLineAsync().WaitAsync(Patience) is { } line && !line.StartsWith("Ctrl-C", StringComparison.Ordinal))
+        while (await run.StandardOutput.ReadLineAsync().WaitAsync(Patience) is { } line
+            && !line.StartsWith("Ctrl-C", StringComparison.Ordinal))
         {
             suggestions.AddRange(line.Split(":  ", 2, StringSplitOptions.TrimEntries).Skip(1));
         }
