@@ -21,7 +21,7 @@ tests:
               description: >-
                 Failover should have completed by now. Running guests continue until their disks need more space. Volumes cannot
                 be created, changed or deleted.
-              runbook: docs/troubleshooting.md#no-host-becomes-spm
+              runbook: docs/reference/troubleshooting.md#no-host-becomes-spm
 
   - name: SpmMissing is silent during a failover that completes within its time limit
     interval: 15s
@@ -67,7 +67,7 @@ tests:
               description: >-
                 These hosts are alive and using the LUN. If one of them is the SPM, extend requests for guests on 192.0.2.1:7400
                 may fail. If several hosts cannot reach the same host, check that host first.
-              runbook: docs/troubleshooting.md#a-host-is-unreachable
+              runbook: docs/reference/troubleshooting.md#a-host-is-unreachable
     promql_expr_test:
       - expr: count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
@@ -99,7 +99,7 @@ tests:
             exp_annotations:
               summary: Pool 'spm' will be full within an hour
               description: When the pool is full, guests that need space are paused. The SPM is hosta.
-              runbook: docs/troubleshooting.md#the-pool-is-filling-up
+              runbook: docs/reference/troubleshooting.md#the-pool-is-filling-up
     promql_expr_test:
       - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
@@ -120,7 +120,7 @@ tests:
             exp_annotations:
               summary: The LVM metadata of pool 'spm' has reached 60% of its limit
               description: At the limit, guests that need space are paused, even if the pool has free space. The SPM is hosta.
-              runbook: docs/troubleshooting.md#the-metadata-is-filling-up
+              runbook: docs/reference/troubleshooting.md#the-metadata-is-filling-up
 
   - name: SpmGuestsPaused fires for guests that stay paused, not for those that the node resumes promptly
     interval: 15s
@@ -187,7 +187,7 @@ tests:
               summary: hosta is still the interim SPM
               description: >-
                 The deposed SPM has neither stepped down nor been proven dead. Thin volumes are extended; other changes are refused.
-              runbook: docs/troubleshooting.md#a-quick-takeover-is-stuck
+              runbook: docs/reference/troubleshooting.md#a-quick-takeover-is-stuck
 
   - name: SpmInterim is silent while a dead host is awaited
     interval: 15s
@@ -211,7 +211,7 @@ tests:
               summary: hosta has fenced a host
               description: >-
                 The host was powered off, and its volumes were released. 'spm events' identifies it.
-              runbook: docs/troubleshooting.md#a-host-was-fenced
+              runbook: docs/reference/troubleshooting.md#a-host-was-fenced
 
   - name: SpmHostFenced is silent after a failed attempt
     interval: 15s
@@ -236,7 +236,7 @@ tests:
               summary: hosta could not fence a host
               description: >-
                 That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
-              runbook: docs/troubleshooting.md#fencing-fails
+              runbook: docs/reference/troubleshooting.md#fencing-fails
 
   - name: SpmFencingFails is silent after a fencing
     interval: 15s
@@ -275,7 +275,7 @@ tests:
               summary: Disk db has had no successful backup for 36 hours
               description: >-
                 'journalctl -u spm-backup' on its guest's host shows the reason.
-              runbook: docs/troubleshooting.md#a-backup-is-overdue
+              runbook: docs/reference/troubleshooting.md#a-backup-is-overdue
 
   - name: SpmProblem fires with the problem's severity, across a change of the SPM, and not for a note or a short problem
     interval: 15s
@@ -292,7 +292,7 @@ tests:
             exp_annotations:
               summary: Pool 'spm' has the problem host-lost
               description: Run 'spm health' on any host for the cause and the remedy.
-              runbook: docs/troubleshooting.md#problem-codes
+              runbook: docs/reference/troubleshooting.md#problem-codes
 
   - name: SpmPoolLow fires for a pool that stays above its warning level
     interval: 1m

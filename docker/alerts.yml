@@ -1,5 +1,5 @@
 # Prometheus alerting rules. List this file under rule_files, as docker/prometheus.yml does.
-# The `for` durations assume the default timeouts (T = 10 s, W = 60 s: docs/failover.md#timeouts).
+# The `for` durations assume the default timeouts (T = 10 s, W = 60 s: docs/reference/hosts.md#timeouts).
 # With longer timeouts, increase them for SpmMissing and SpmHostNotJoined.
 # The rules expect scrape jobs named "spm" or "ovirt-spm", and treat each job as one pool.
 groups:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: Pool '{{ $labels.job }}' has the problem {{ $labels.code }}{{ with $labels.domain }} in domain '{{ . }}'{{ end }}
           description: Run 'spm health' on any host for the cause and the remedy.
-          runbook: docs/troubleshooting.md#problem-codes
+          runbook: docs/reference/troubleshooting.md#problem-codes
 
       # Failover after an SPM crash takes at most 162.5 s.
       - alert: SpmMissing
@@ -24,7 +24,7 @@ groups:
           description: >-
             Failover should have completed by now. Running guests continue until their disks need more space. Volumes cannot be
             created, changed or deleted.
-          runbook: docs/troubleshooting.md#no-host-becomes-spm
+          runbook: docs/reference/troubleshooting.md#no-host-becomes-spm
 
       # Node startup takes at most 160 s.
       - alert: SpmHostNotJoined
@@ -36,7 +36,7 @@ groups:
           description: >-
             The node on {{ or $labels.host $labels.instance }} is running without its host id. It cannot become SPM, and the other
             hosts consider this host dead. The most likely cause is that it cannot reach the LUN.
-          runbook: docs/troubleshooting.md#a-host-without-its-lease
+          runbook: docs/reference/troubleshooting.md#a-host-without-its-lease
 
       # An upgrade takes seconds; startup after a host crash takes one minute.
       - alert: SpmNodeDown
@@ -49,7 +49,7 @@ groups:
             The node or its host is down, or unreachable over the network. If only the node is down, guests whose disks it serves
             over NBD are paused after 25 s. Guests on device-mapper run until a disk needs more space, and guests in a directory or on
             local storage keep running.
-          runbook: docs/troubleshooting.md#a-node-is-down
+          runbook: docs/reference/troubleshooting.md#a-node-is-down
 
       - alert: SpmHostNotReached
         expr: spm_peers_unreachable > 0
@@ -60,7 +60,7 @@ groups:
           description: >-
             These hosts are alive and using the LUN. If one of them is the SPM, extend requests for guests on
             {{ or $labels.host $labels.instance }} may fail. If several hosts cannot reach the same host, check that host first.
-          runbook: docs/troubleshooting.md#a-host-is-unreachable
+          runbook: docs/reference/troubleshooting.md#a-host-is-unreachable
 
       # The node's own warning looks only one hour ahead, at the growth rate of the last few minutes.
       # This rule requires sustained growth, so that creating one large disk does not trigger it.
@@ -73,7 +73,7 @@ groups:
           description: >-
             This forecast uses the growth rate of the last six hours. When the pool is full, guests that need space are paused.
             The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/troubleshooting.md#the-pool-is-filling-up
+          runbook: docs/reference/troubleshooting.md#the-pool-is-filling-up
 
       - alert: SpmPoolFull
         expr: spm_space_level >= 2
@@ -85,7 +85,7 @@ groups:
             its reserve left{{ else }}is full{{ end }}
           description: >-
             When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/troubleshooting.md#the-pool-is-filling-up
+          runbook: docs/reference/troubleshooting.md#the-pool-is-filling-up
 
       - alert: SpmPoolLow
         expr: spm_space_level == 1
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: Pool '{{ $labels.job }}' is above its warning level
           description: When the pool is full, guests that need space are paused. The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/troubleshooting.md#the-pool-is-filling-up
+          runbook: docs/reference/troubleshooting.md#the-pool-is-filling-up
 
       - alert: SpmPathFailed
         expr: spm_device_paths{state="failed"} > 0
@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: "{{ $value }} path(s) from {{ or $labels.host $labels.instance }} to {{ $labels.device }} failed"
           description: The guests on this host are paused if its last path fails.
-          runbook: docs/troubleshooting.md#a-path-has-failed
+          runbook: docs/reference/troubleshooting.md#a-path-has-failed
 
       - alert: SpmMetadataFull
         expr: spm_metadata_bytes / spm_metadata_limit_bytes >= 0.5
@@ -114,7 +114,7 @@ groups:
           description: >-
             At the limit, guests that need space are paused, even if the pool has free space.
             The SPM is {{ or $labels.host $labels.instance }}.
-          runbook: docs/troubleshooting.md#the-metadata-is-filling-up
+          runbook: docs/reference/troubleshooting.md#the-metadata-is-filling-up
 
       # Do not page for guests that the node resumes automatically after a short storage outage.
       - alert: SpmGuestsPaused
@@ -126,7 +126,7 @@ groups:
           description: >-
             QEMU paused them because a read or write on a disk failed. 'spm guest list' on {{ or $labels.host $labels.instance }}
             lists the guests and the reason.
-          runbook: docs/troubleshooting.md#guests-are-paused
+          runbook: docs/reference/troubleshooting.md#guests-are-paused
 
       # Extend requests are retried every few seconds. During a failover there is no SPM to grant them.
       - alert: SpmExtendsFail
@@ -138,7 +138,7 @@ groups:
           description: >-
             Their disks need more space, but every request is refused. A guest is paused when its disk is full. 'spm status' on
             {{ or $labels.host $labels.instance }} shows the reason.
-          runbook: docs/troubleshooting.md#extend-requests-fail
+          runbook: docs/reference/troubleshooting.md#extend-requests-fail
 
       - alert: SpmInterim
         expr: spm_interim == 1
@@ -148,7 +148,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} is still the interim SPM"
           description: >-
             The deposed SPM has neither stepped down nor been proven dead. Thin volumes are extended; other changes are refused.
-          runbook: docs/troubleshooting.md#a-quick-takeover-is-stuck
+          runbook: docs/reference/troubleshooting.md#a-quick-takeover-is-stuck
 
       - alert: SpmHostFenced
         expr: increase(spm_events_total{kind="host-fenced"}[1h]) > 0
@@ -157,7 +157,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} has fenced a host"
           description: >-
             The host was powered off, and its volumes were released. 'spm events' identifies it.
-          runbook: docs/troubleshooting.md#a-host-was-fenced
+          runbook: docs/reference/troubleshooting.md#a-host-was-fenced
 
       - alert: SpmFencingFails
         expr: increase(spm_events_total{kind="fence-failed"}[15m]) > 0
@@ -166,7 +166,7 @@ groups:
           summary: "{{ or $labels.host $labels.instance }} could not fence a host"
           description: >-
             That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
-          runbook: docs/troubleshooting.md#fencing-fails
+          runbook: docs/reference/troubleshooting.md#fencing-fails
 
       - alert: SpmNoWatchdog
         expr: spm_watchdog_unsafe == 1
@@ -177,7 +177,7 @@ groups:
           description: >-
             If {{ or $labels.host $labels.instance }} hangs while it is the SPM, a write queued in its kernel can reach the LUN
             after another host has taken over.
-          runbook: docs/troubleshooting.md#late-writes
+          runbook: docs/reference/troubleshooting.md#late-writes
 
       - alert: SpmLateWrite
         expr: increase(spm_stale_writes_total[1h]) > 0
@@ -187,7 +187,7 @@ groups:
           description: >-
             {{ or $labels.host $labels.instance }} detected the late write and repaired the metadata. No data is lost. The
             previous SPM's host needs a watchdog; 'spm events' identifies that host.
-          runbook: docs/troubleshooting.md#late-writes
+          runbook: docs/reference/troubleshooting.md#late-writes
 
       - alert: SpmBackupOld
         expr: min by (disk, image) (spm_backup_age_seconds) > 36 * 3600
@@ -197,7 +197,7 @@ groups:
           summary: Disk {{ $labels.disk }} has had no successful backup for 36 hours
           description: >-
             'journalctl -u spm-backup' on its guest's host shows the reason.
-          runbook: docs/troubleshooting.md#a-backup-is-overdue
+          runbook: docs/reference/troubleshooting.md#a-backup-is-overdue
 
       - alert: SpmEventsLost
         expr: increase(spm_events_dropped_total[1h]) > 0
@@ -206,4 +206,4 @@ groups:
           summary: The event log is missing events from {{ or $labels.host $labels.instance }}
           description: >-
             The output of 'spm events' is incomplete. Nothing else depends on the event log.
-          runbook: docs/troubleshooting.md#events-are-missing
+          runbook: docs/reference/troubleshooting.md#events-are-missing

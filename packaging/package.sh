@@ -128,7 +128,8 @@ make_package() {
 # guides DIRECTORY: installs the guides and the alerts that refer to them. A link into the source tree becomes plain text.
 guides() {
     cp -r "$root/README.md" "$root/docs" "$1/" &&
-        sed -i -E 's,\[([^]]+)\]\((\.\./([^)#]+)|(tests/[^)#]+|[A-Z]+\.md))[^)]*\),\1 (\3\4 in the source),g' "$1"/{,docs/}*.md &&
+        sed -i -E 's,\[([^]]+)\]\((tests/[^)#]+|[A-Z]+\.md)[^)]*\),\1 (\2 in the source),g' "$1/README.md" &&
+        sed -i -E 's,\[([^]]+)\]\(\.\./\.\./([^)#]+)[^)]*\),\1 (\2 in the source),g' "$1"/docs/*/*.md &&
         sed 's| docs/| /usr/share/doc/ovirt-spm/docs/|' "$root/docker/alerts.yml" >"$1/examples/alerts.yml"
 }
 

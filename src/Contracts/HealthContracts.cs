@@ -54,7 +54,7 @@ public static class Severity
     };
 }
 
-/// <summary>The values of <see cref="ProblemReply.Code"/>. Each has its entry in docs/troubleshooting.md.</summary>
+/// <summary>The values of <see cref="ProblemReply.Code"/>. Each has its entry in docs/reference/troubleshooting.md.</summary>
 public static class ProblemCode
 {
     public const string

@@ -1,3 +1,6 @@
+using System.Text.RegularExpressions;
+using OvirtSpm.Interop.Manual;
+
 namespace OvirtSpm.Interop;
 
 /// <summary>The code blocks of the manual, for tests that run them.</summary>
@@ -14,4 +17,13 @@ static class ManualSection
         // The first line of a block names its language.
         return [.. text.Split("```").Where((_, index) => index % 2 == 1).Select(block => block.Split('\n', 2)[1].TrimEnd())];
     }
+
+    /// <summary>The commands that follow a prompt, in their order.</summary>
+    public static List<Example> Examples(string page, string? heading = null) =>
+    [
+        .. Blocks(page, heading).SelectMany(block => Regex.Split(block, @"^\$ ", RegexOptions.Multiline).Skip(1)).Select(Example.Parse),
+    ];
+
+    public static string Script(string page, string heading) =>
+        string.Join('\n', Examples(page, heading).Select(example => example.Command));
 }

@@ -5,12 +5,11 @@ namespace OvirtSpm.SpmNode.Tests;
 /// A comment may cite the guarantees (S, L) and rules (R, F, G, H) in docs/, and the checkers (C) in the simulation's README.
 public partial class SafetyRulesTests
 {
-    const string Page = "docs/rules*.md";
+    const string Page = "docs/internals/rules*.md";
 
     static readonly string Root = Clone.Root;
 
-    static readonly string Text =
-        string.Concat(Directory.GetFiles(Root, Page).Append(Clone.At("docs/safety.md")).Select(File.ReadAllText));
+    static readonly string Text = string.Concat(Directory.GetFiles(Root, Page).Select(File.ReadAllText));
 
     [Fact]
     public void Every_rule_that_a_comment_cites_has_a_heading()

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Walk;
 
-/// <summary>The commands come from docs/reference*.md, which ReferenceTests compares with the program.</summary>
+/// <summary>The commands come from the reference, which ReferenceTests compares with the program.</summary>
 public sealed class CommandCoverageTests
 {
     static readonly Dictionary<string, string[]> omitted = new()
@@ -35,7 +35,7 @@ public sealed class CommandCoverageTests
     public void Each_command_is_in_the_walk_or_omitted_for_a_reason()
     {
         var operations = string.Concat(Directory.GetFiles(Clone.At("tests/Walk/Operations")).Select(File.ReadAllText));
-        var reference = string.Concat(Directory.GetFiles(Clone.At("docs"), "reference*.md").Select(File.ReadAllText));
+        var reference = string.Concat(CommandPages.All.Select(File.ReadAllText));
         var unused = Regex.Matches(reference, @"\| \*\*`spm((?: [a-z][a-z-]*)+)")
             .Select(row => row.Groups[1].Value.Trim())
             .Where(command => !operations.Contains($"\"{command} ") && !(command.Contains(' ') && operations.Contains($"\"{command}\"")));

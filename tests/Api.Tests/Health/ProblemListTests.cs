@@ -63,7 +63,7 @@ public sealed class ProblemListTests
         var cleared = await pool.JudgeAsync(on: 3);
         Assert.Equal(Severity.Ok, cleared.Verdict);
         Assert.DoesNotContain(cleared.Problems, one => one.Code == code);
-        Assert.Contains($"| `{code}` |", await File.ReadAllTextAsync(Clone.At("docs/troubleshooting.md")));
+        Assert.Contains($"| `{code}` |", await File.ReadAllTextAsync(Clone.At("docs/reference/troubleshooting.md")));
     }
 
     [Theory]
@@ -90,6 +90,17 @@ public sealed class ProblemListTests
         pool.Leader = null;
         pool.VacantSeconds = seconds;
         Assert.Equal(verdict, (await pool.JudgeAsync(on: 2)).Verdict);
+    }
+
+    [Fact]
+    public async Task A_node_that_has_just_joined_does_not_blame_the_hosts_that_do_not_accept_it_yet()
+    {
+        pool[1].Answers = pool[2].Answers = false;
+        pool[3].JoinedSeconds = 3;
+        Assert.Empty((await pool.JudgeAsync(on: 3)).Problems);
+
+        pool[3].JoinedSeconds = 30;
+        Assert.Contains((await pool.JudgeAsync(on: 3)).Problems, problem => problem.Code == ProblemCode.NoSpm);
     }
 
     [Fact]

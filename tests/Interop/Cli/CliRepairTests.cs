@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Interop.Cli;
 
-/// <summary>The procedures of docs/repair.md, on a pool that has changed since its dump.</summary>
+/// <summary>The manual's repairs, on a pool that has changed since its dump.</summary>
 [Trait("suite", "cli")]
 public sealed class CliRepairTests : IDisposable
 {
@@ -122,7 +122,7 @@ public sealed class CliRepairTests : IDisposable
 
     async Task AssertDiskAsync(string disk, string? domain = null)
     {
-        await FollowAsync("Recover a disk from a snapshot", disk, domain);
+        await FollowAsync("Recover a disk from the array's snapshot", disk, domain);
         (await ShellAsync("qemu-img compare -f raw -F qcow2 disk recovered.qcow2 && rm recovered.qcow2")).Succeeded();
     }
 
@@ -130,7 +130,7 @@ public sealed class CliRepairTests : IDisposable
     {
         domain ??= Lun.Path;
         var commands = RepairManual.Commands(
-            heading, ("LUN", domain), ("SNAPSHOT", domain), ("FILE", "dump"), ("NAME", "job"), ("DISK", disk));
+            heading, ("LUN", domain), ("WWID", domain), ("SNAPSHOT", domain), ("FILE", "dump"), ("NAME", "job"), ("DISK", disk));
         (await ShellAsync(string.Join(" && ", commands))).Succeeded();
     }
 

@@ -69,6 +69,10 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
     public Task JoinedAsync() =>
         UntilAsync("the node holds its host id", "curl -fs --unix-socket /run/spm/api.sock http://localhost/healthz");
 
+    public Task KnowsTheSpmAsync() => NodeCluster.WaitAsync($"{Name} knows the SPM and the state of every host", async () =>
+        await GetAsync<HostReply[]>("hosts") is var hosts
+        && hosts.Any(host => host.Role == "spm") && hosts.All(host => host.State == "live"));
+
     public async Task StartLibvirtAsync()
     {
         await DoAsync($"libvirtd --listen >>{folder}/{Name}.log 2>&1 </dev/null &");

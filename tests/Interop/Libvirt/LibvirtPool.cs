@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Cli;
 using OvirtSpm.Interop.Guest;
@@ -93,6 +94,15 @@ sealed class LibvirtPool(string kind, string? second) : IAsyncDisposable
         (await A.GetAsync<VolumeReply[]>("volumes")).SelectMany(volume => volume.ActiveOn).ToList() is var users
         && (host is null ? users is [] : users.TrueForAll(user => user.Contains(host.Name, StringComparison.Ordinal))
             && users.Exists(user => !user.Contains("read-only", StringComparison.Ordinal))));
+
+    /// <summary>Returns when the first host sees that the second is dead.</summary>
+    public async Task PowerOffSecondHostAsync()
+    {
+        using var init = Process.GetProcessById(int.Parse(B.Machine.Init));
+        init.Kill();
+        await NodeCluster.WaitAsync("hostb is dead", async () =>
+            (await A.GetAsync<HostReply[]>("hosts")).Any(host => host is { Name: "hostb", State: "dead" }));
+    }
 
     /// <summary>Asserts that a volume holds the guest's writes up to one point.</summary>
     public async Task<int> WritesInAsync(string volume)

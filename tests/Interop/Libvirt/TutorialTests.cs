@@ -1,6 +1,4 @@
-using System.Diagnostics;
-using OvirtSpm.Contracts;
-using OvirtSpm.Interop.Nodes;
+using OvirtSpm.Interop.Manual;
 
 namespace OvirtSpm.Interop.Libvirt;
 
@@ -26,14 +24,12 @@ public sealed class TutorialTests(ITestOutputHelper output)
             cd {pool.Folder}; {(kind == "file" ? "mkdir" : "truncate -s 50G")} pool
             qemu-img create -f qcow2 cloud.qcow2 8M; qemu-io cloud.qcow2 -c 'write -P 1 0 1M'
             """);
-        var blocks = (await File.ReadAllTextAsync(Clone.At("docs/tutorial.md"))).Split("```").Where((_, index) => index % 2 == 1);
-        foreach (var line in blocks.SelectMany(block => block.Trim().Split('\n')))
+        foreach (var example in ManualSection.Examples("tutorial.md"))
         {
-            var parts = line.Split('#', StringSplitOptions.TrimEntries);
-            LibvirtHost[] hosts = parts[^1] switch { "on both" => [pool.A, pool.B], "on host2" => [pool.B], _ => [pool.A] };
+            LibvirtHost[] hosts = example.Comment switch { "on both" => [pool.A, pool.B], "on host2" => [pool.B], _ => [pool.A] };
             foreach (var host in hosts)
             {
-                await RunAsync(pool, host, parts[0], isLun: kind == "block");
+                await RunAsync(pool, host, example, isLun: kind == "block");
             }
         }
         Assert.Equal("running", await pool.A.DoAsync("virsh domstate web"));
@@ -44,12 +40,17 @@ public sealed class TutorialTests(ITestOutputHelper output)
     }
 
     /// <remarks>The machines have no package, systemd, terminal, SSH or device-mapper, and the guest has no operating system.</remarks>
-    async Task RunAsync(LibvirtPool pool, LibvirtHost host, string command, bool isLun)
+    async Task RunAsync(LibvirtPool pool, LibvirtHost host, Example example, bool isLun)
     {
-        command = command.Replace("/dev/mapper/WWID", $"{pool.Folder}/pool").Replace("/backup", $"{pool.Folder}/backup")
+        var command = example.Command.Replace("/dev/mapper/WWID", $"{pool.Folder}/pool").Replace("/backup", $"{pool.Folder}/backup")
             .Replace("qemu+ssh://host2/system", $"--unsafe {pool.B.Uri} tcp://{pool.B.Address}").Replace("host2", pool.B.Name)
             .Replace("10G", "100M").Replace("+5G", "+50M");
-        async Task TypeAsync(string line) => output.WriteLine($"{host.Name}$ {line}\n{await host.DoAsync($"cd {pool.Folder}; {line}")}");
+        async Task TypeAsync(string line)
+        {
+            var printed = await host.DoAsync($"cd {pool.Folder}; {line}");
+            output.WriteLine($"{host.Name}$ {example.Command}\n{printed}");
+            example.AssertShows(printed);
+        }
         static string Write(int mebibyte, int value) => IdleGuest.Write(0, mebibyte, value).Replace(" vm ", " web ");
         switch (command.Split(' '))
         {
@@ -59,6 +60,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await TypeAsync($"{command} --yes --watchdog none {(verb == "init" ? "--io-timeout 2 --watchdog-timeout 0" : "")}");
                 await host.StartNodeAsync();
                 await host.JoinedAsync();
+                await host.KnowsTheSpmAsync();
                 break;
             case ["virt-install", ..]:
                 command = command.Replace("--memory 2048 --osinfo debian11 ", "").Replace("--cloud-init ", "")
@@ -84,20 +86,12 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 break;
             case ["spm", "host", "confirm-dead", var dead]:
                 await pool.B.DoAsync(Write(2, 4));
-                await PowerOffAsync(pool);
+                await pool.PowerOffSecondHostAsync();
                 await TypeAsync($"{command} --yes {dead}");
                 break;
             default:
                 await TypeAsync(command);
                 break;
         }
-    }
-
-    static async Task PowerOffAsync(LibvirtPool pool)
-    {
-        using var init = Process.GetProcessById(int.Parse(pool.B.Machine.Init));
-        init.Kill();
-        await NodeCluster.WaitAsync("hostb is dead", async () =>
-            (await pool.A.GetAsync<HostReply[]>("hosts")).Any(host => host is { Name: "hostb", State: "dead" }));
     }
 }

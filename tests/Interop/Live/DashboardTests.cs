@@ -80,7 +80,8 @@ public sealed partial class DashboardTests
             await pool.Nodes[0].Client.AskAsync(new AuthorityRequest()) is not null);
         await File.WriteAllTextAsync(run.At("spm.token"), await pool.SpmAsync("access add prometheus --role metrics"));
         await File.WriteAllTextAsync(run.At("spm-ca.pem"), await pool.SpmAsync("access ca"));
-        var manual = ManualSection.Blocks("access.md").Single(block => block.StartsWith("scrape_configs:", StringComparison.Ordinal))
+        var manual = ManualSection.Blocks("guides/monitoring.md")
+            .Single(block => block.StartsWith("scrape_configs:", StringComparison.Ordinal))
             .Replace("/etc/prometheus/spm.token", run.At("spm.token")).Replace("/etc/prometheus/spm-ca.pem", run.At("spm-ca.pem"))
             .Replace("192.0.2.1:7400", nodes[0]).Replace("192.0.2.2:7400", nodes[1]);
         Assert.DoesNotContain("192.0.2.", manual);

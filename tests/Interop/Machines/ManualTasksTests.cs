@@ -30,17 +30,17 @@ public sealed class ManualTasksTests
         await machine.StartNodeAsync($"spm node --domain {folder}/pool --host-id 1 --listen 192.0.2.1:7400 --sleep none");
         await NodeCluster.WaitAsync("the pool has its CA", async () => (await host.TypeAsync("spm access ca")).ExitCode == 0);
 
-        var curl = Assert.Single(ManualSection.Blocks("access.md", "Call the API with curl"));
+        var curl = ManualSection.Script("guides/access.md", "Call the API with curl");
         var repeated = curl[curl.IndexOf("curl --", StringComparison.Ordinal)..];
         Assert.Equal(2, (await RunAsync($"{curl}\n{repeated}")).Split("\"state\":\"done\"").Length - 1);
 
         var imported = await RunAsync("spm disk import db.raw --format raw --name db");
         Assert.Matches(@"^imported 'db' \(volume \S+\): 16 MiB, using .*\nvolume +\S+\n", imported);
         await RunAsync("spm backup create db --to /backup");
-        await RunAsync(Assert.Single(ManualSection.Blocks("backups.md", "Restore one file")));
+        await RunAsync(ManualSection.Script("guides/backups.md", "Restore one file"));
         Assert.Equal("the lost line", await RunAsync("cat fstab"));
 
-        await RunAsync(string.Join('\n', ManualSection.Blocks("backups.md", "Encrypt backups")));
+        await RunAsync(ManualSection.Script("guides/backups.md", "Encrypt backups"));
         await RunAsync("diff -r /backup /var/tmp/monday; if grep -q 'the lost line' monday.tar.gpg; then exit 1; fi");
     }
 
@@ -53,7 +53,7 @@ public sealed class ManualTasksTests
         await using var pool = await LibvirtPool.StartAsync(kind);
         await pool.InstallAsync();
         LibvirtHost[] hosts = [pool.A, pool.B];
-        var blocks = ManualSection.Blocks("operating.md", "Shut down and restart the pool");
+        var blocks = ManualSection.Blocks("guides/hosts.md", "Shut down and restart the pool");
         Assert.Equal(2, blocks.Count);
         await RunAsync(blocks[0]);
         await Task.WhenAll(hosts.Select(host => host.StartNodeAsync()));
@@ -62,7 +62,7 @@ public sealed class ManualTasksTests
 
         async Task RunAsync(string block)
         {
-            foreach (var line in block.Split('\n').Select(line => line.Split('#')[0].Trim()))
+            foreach (var line in block.Split('\n').Select(line => line.Split('#')[0].Trim(' ', '$')))
             {
                 await (line switch
                 {

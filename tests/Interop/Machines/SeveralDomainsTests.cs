@@ -2,7 +2,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
 
-/// <summary>docs/domains.md, typed on two machines.</summary>
+/// <summary>docs/guides/domains.md, typed on two machines.</summary>
 [Trait("suite", "cluster")]
 public sealed class SeveralDomainsTests : IAsyncLifetime
 {

@@ -52,7 +52,7 @@ public sealed class ProxmoxPluginTests
         await RefusalsAsync(cluster, disk);
     }
 
-    /// <summary>The benchmark of docs/performance.md.</summary>
+    /// <summary>The benchmark of docs/internals/performance.md.</summary>
     [Fact(Explicit = true)]
     public async Task A_thousand_disks_are_listed()
     {

@@ -54,8 +54,8 @@ internal sealed class LabIscsi(LabHost storage)
     /// <param name="noPathRetry">How many looks of five seconds I/O waits for that has no path.</param>
     public async Task LogInAsync(LabHost host, int noPathRetry)
     {
-        var manual = await File.ReadAllTextAsync(Clone.At("docs/luns.md"));
-        var settings = manual.Split("```").First(block => block.Contains("multipaths {", StringComparison.Ordinal))
+        var manual = await File.ReadAllTextAsync(Clone.At("docs/guides/luns.md"));
+        var settings = manual.Split("```").First(block => block.Contains("multipaths {", StringComparison.Ordinal))["text".Length..]
             .Replace("WWID", Wwid, StringComparison.Ordinal)
             .Replace("no_path_retry 16", $"no_path_retry {noPathRetry}", StringComparison.Ordinal);
         await host.DoAsync($$"""

@@ -34,7 +34,7 @@ internal sealed class LabNvme(LabHost host)
     /// <summary>Writes the attributes that the manual's udev rule sets.</summary>
     public async Task SetTimeoutsAsync()
     {
-        var attributes = Regex.Matches(await File.ReadAllTextAsync(Clone.At("docs/luns.md")), @"ATTR\{(\w+)\}=""([-\d]+)""");
+        var attributes = Regex.Matches(await File.ReadAllTextAsync(Clone.At("docs/guides/luns.md")), @"ATTR\{(\w+)\}=""([-\d]+)""");
         Assert.Equal(2, attributes.Count);
         var writes = attributes.Select(attribute => $"echo {attribute.Groups[2]} >$controller/{attribute.Groups[1]}");
         await host.DoAsync($"set -e; for controller in /sys/class/nvme/*; do {string.Join("; ", writes)}; done");

@@ -40,12 +40,12 @@ public sealed partial class AlertTests
     [Fact]
     public async Task Each_alert_leads_to_a_section_that_says_what_to_do()
     {
-        var sections = (await File.ReadAllTextAsync(Clone.At("docs/troubleshooting.md"))).Split("\n#");
+        var sections = (await File.ReadAllTextAsync(Clone.At("docs/reference/troubleshooting.md"))).Split("\n#");
         Assert.All(rules, rule =>
         {
             var anchor = Runbook().Match(rule).Groups[1].Value;
             var section = sections.SingleOrDefault(section => MarkdownLinks.Anchor(section.Split('\n')[0]) == anchor);
-            Assert.True(section is not null, $"{Name(rule)}: docs/troubleshooting.md has no section #{anchor}.");
+            Assert.True(section is not null, $"{Name(rule)}: docs/reference/troubleshooting.md has no section #{anchor}.");
             Assert.Contains(Name(rule), section, StringComparison.Ordinal);
             Assert.Contains("**Action", section, StringComparison.Ordinal);
         });
@@ -64,6 +64,6 @@ public sealed partial class AlertTests
     [GeneratedRegex(@"\b(spm_\w+?)(?:_bucket|_sum|_count)?\b")]
     private static partial Regex Metric();
 
-    [GeneratedRegex(@"runbook: docs/troubleshooting\.md#(\S+)")]
+    [GeneratedRegex(@"runbook: docs/reference/troubleshooting\.md#(\S+)")]
     private static partial Regex Runbook();
 }

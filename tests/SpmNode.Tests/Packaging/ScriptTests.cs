@@ -29,7 +29,7 @@ public sealed class ScriptTests
     }
 
     [Theory]
-    [InlineData("docs/volumes.md", "")]
+    [InlineData("docs/reference/limits.md", "")]
     [InlineData("docker/alerts.yml", "product")]
     [InlineData("src/Monitor/Guests/GuestWatch.cs", "guests lab-block lab-maps libvirt proxmox sim")]
     [InlineData("tests/Lab/IscsiTests.cs", "lab-paths")]

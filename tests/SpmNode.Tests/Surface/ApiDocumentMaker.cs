@@ -21,7 +21,7 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 
 /// <summary>
 /// Makes the OpenAPI document: routes, parameters, bodies and roles as the built application has them, replies and texts as
-/// <c>docs/reference-api.md</c> has them.
+/// <c>docs/reference/api.md</c> has them.
 /// </summary>
 static partial class ApiDocumentMaker
 {
@@ -199,7 +199,7 @@ static partial class ApiDocumentMaker
     static string GroupOf(string path) => path.Split('/', '.') is var parts && parts[1] == "v1" ? parts[2] : "node";
 
     /// <summary>Without links, which lead to other parts of the page.</summary>
-    static string Plain(string text) => Link().Replace(text, "$1");
+    public static string Plain(string text) => Link().Replace(text, "$1");
 
     [GeneratedRegex(@"^(?:list of )?`(\w+)`$")]
     private static partial Regex TypeName();

@@ -99,5 +99,6 @@ static class ApiExamples
         _ => (null, null),
     };
 
-    static string Value(string name) => ReferencePage.Rows("value").Single(row => row["value"].StartsWith(name, StringComparison.Ordinal))["forms"];
+    static string Value(string name) =>
+        ApiDocumentMaker.Plain(ReferencePage.Rows("value").Single(row => row["value"].StartsWith(name, StringComparison.Ordinal))["forms"]);
 }

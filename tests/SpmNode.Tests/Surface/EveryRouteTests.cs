@@ -178,7 +178,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     [Fact]
     public async Task Each_route_has_the_body_limit_that_the_manual_states()
     {
-        var manual = await File.ReadAllTextAsync(Clone.At("docs/limits.md"), Stop);
+        var manual = await File.ReadAllTextAsync(Clone.At("docs/reference/limits.md"), Stop);
         foreach (var (operation, _) in routes.Where(route => route.Operation.Method != "HEAD"))
         {
             var (bytes, row) = $"{operation}" switch

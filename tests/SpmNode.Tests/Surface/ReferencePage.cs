@@ -5,10 +5,9 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 /// <summary>The tables of the reference pages, found by the heading of their first column.</summary>
 static partial class ReferencePage
 {
-    public const string Name = "docs/reference*.md";
+    public const string Name = "docs/reference/*.md";
 
-    static readonly Lazy<IReadOnlyList<Row>> rows =
-        new(() => [.. Directory.GetFiles(Clone.Root, Name).Order(StringComparer.Ordinal).SelectMany(Read)]);
+    static readonly Lazy<IReadOnlyList<Row>> rows = new(() => [.. CommandPages.All.SelectMany(Read)]);
 
     /// <summary>Every row of every table whose first column has this heading.</summary>
     public static IReadOnlyList<Row> Rows(string firstColumn) => [.. rows.Value.Where(row => row.Table == firstColumn)];
@@ -68,7 +67,7 @@ static partial class ReferencePage
     [GeneratedRegex(@"(?<!\\)\|")]
     private static partial Regex Bar();
 
-    [GeneratedRegex(@"\[([^\[\]]+)\]\(reference\.md#shared-options\)")]
+    [GeneratedRegex(@"\[([^\[\]]+)\]\([./a-z]*README\.md#shared-options\)")]
     private static partial Regex SharedLink();
 
     [GeneratedRegex("`([^`]+)`")]

@@ -10,16 +10,16 @@ docs=$here/../../../../docs
 # shellcheck source=tests/Interop/Libvirt/Kernels/disks.sh
 . "$here/disks.sh"
 
-# commands_of PAGE HEADING : prints the code lines of the sections whose heading starts so, without prompts and line continuations.
+# commands_of PAGE HEADING : prints the commands of the sections whose heading starts so, without prompts and line continuations.
 commands_of() {
     awk -v heading="## $2" '/^```/ { inside = !inside; next } !inside && /^## / { chosen = index($0, heading) == 1 } inside && chosen' \
-        "$docs/$1.md" | sed -E ':join; /\\$/ { N; s/\\\n *//; b join }; s/^\$ //'
+        "$docs/$1.md" | sed -E ':join; /\\$/ { N; s/\\\n *//; b join }' | sed -n 's/^\$ //p'
 }
 
 # The hosts have no terminal, SSH or KVM, and their guests have no operating system.
 adapted() {
     local small='--memory 32 --osinfo generic --virt-type qemu --machine pc --noautoconsole --nonetworks --graphics none --console none'
-    sed -E "s/ +#.*//; s/qemu\+ssh/qemu+tcp/; s/--guest shop/--guest db/; s/ --cloud-init//
+    sed -E "s/ +#.*//; s/qemu\+ssh/qemu+tcp/; s/ --cloud-init//
         s/--memory 2048 --osinfo debian11/$small --controller usb,model=none/; s/--print virt-install\)/&,bus=virtio/
         s/^virsh shutdown/virsh destroy/; s/^spm disk delete [a-z-]+$/& --yes/" <<<"$1"
 }
@@ -27,7 +27,7 @@ adapted() {
 # documented PAGE TEXT : prints the page's first command that contains the text.
 documented() {
     local line
-    line=$(grep -m 1 -F -- "$2" <<<"$(commands_of "$1" '')") || fail "docs/$1.md has no command with '$2'." >&2
+    line=$(grep -m 1 -F -- "$2" <<<"$(commands_of "guides/$1" '')") || fail "docs/guides/$1.md has no command with '$2'." >&2
     adapted "$line"
 }
 
@@ -150,7 +150,7 @@ back_up_by_hand() {
     follow host1 backups '--checkpoint monday'
     backed_up db full
     write_to host1 db 1M 1M
-    follow host1 running-guests 'spm disk snapshot db'
+    follow host1 disks 'spm disk snapshot db'
     write_to host1 db 1536K 1M
     follow host1 backups '--since monday'
     backed_up db incremental
@@ -173,9 +173,9 @@ write_to_both() {
 merge_between_increments() {
     nightly_backup host1 full
     write_to_both host1
-    follow host1 running-guests 'spm snapshot create --guest'
+    follow host1 disks 'spm snapshot create --guest'
     write_to_both host1
-    follow host1 running-guests 'spm snapshot delete db nightly'
+    follow host1 disks 'spm snapshot delete db nightly'
     write_to_both host1
     holds host1 db
     nightly_backup host1 incremental
