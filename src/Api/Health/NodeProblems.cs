@@ -54,7 +54,12 @@ static class NodeProblems
                 other.Code == ProblemCode.GuestPaused && other.Text.Contains(cause, StringComparison.Ordinal));
         }
         var other = pool.Hosts.FirstOrDefault(host => host.HostId == warning.HostId);
-        return warning.Code == ProblemCode.Unreachable && other is not null && pool.ConditionOf(other) != HostCondition.Running;
+        if (warning.Code != ProblemCode.Unreachable || other is null)
+        {
+            return false;
+        }
+        // For a host that holds its host id and is silent, this warning names the cause.
+        return other == SpmProblems.FailedSpm(pool) || pool.ConditionOf(other) is not (HostCondition.Running or HostCondition.Silent);
     }
 
     static ProblemReply Describe(WarningReply warning, List<HostReport> reporters, PoolState pool)

@@ -93,6 +93,15 @@ public sealed class ProblemListTests
     }
 
     [Fact]
+    public async Task A_host_that_is_cut_off_from_the_network_is_reported_as_unreachable()
+    {
+        pool[3].Answers = false;
+        pool[1].Warnings.Add(new(WarningReply.Care, "cannot reach 'h3'") { Code = ProblemCode.Unreachable, HostId = 3 });
+
+        Assert.Equal([ProblemCode.Unreachable, ProblemCode.Unchecked], (await pool.JudgeAsync()).Problems.Select(problem => problem.Code));
+    }
+
+    [Fact]
     public async Task A_node_that_has_just_joined_does_not_blame_the_hosts_that_do_not_accept_it_yet()
     {
         pool[1].Answers = pool[2].Answers = false;
