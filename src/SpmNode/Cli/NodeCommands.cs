@@ -106,7 +106,14 @@ static class NodeCommands
     });
 
     static IEnumerable<string[]> Problems(HealthReply health, StatusReply status) =>
-        health.Problems.Select(problem => new[] { PoolHealth.IsWarning(problem, status) ? "warning" : "note", problem.Text });
+        health.Problems.Select(problem => new[] { PoolHealth.IsWarning(problem, status) ? "warning" : "note", TextOf(problem, status) });
+
+    /// <summary>The status already names its host, and scripts find that host's own warnings by their first words.</summary>
+    static string TextOf(ProblemReply problem, StatusReply status)
+    {
+        var ownPlace = $"on '{status.Name}': ";
+        return problem.Text.StartsWith(ownPlace, StringComparison.Ordinal) ? problem.Text[ownPlace.Length..] : problem.Text;
+    }
 
     /// <summary>The role as 'spm host list' names it, followed by the node's state.</summary>
     static string Role(string role) => role switch { "leading" => "SPM (leading)", "following" => "HSM (following)", _ => role };
