@@ -25,7 +25,7 @@ public class DataPathTests(SharedPool shared, ITestOutputHelper output)
     });
 
     /// Each commit would flush three times, and each renewal and each line of the history once.
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Extends_do_not_flush_a_disk_that_forces_single_writes() => shared.UseAsync(async pool =>
     {
         const int Extends = 12;

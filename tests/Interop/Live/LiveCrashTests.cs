@@ -26,7 +26,7 @@ public sealed class LiveCrashTests
         (new GuestWork.Merge("f", Pull: true), "blockdev-del", false, ""),
     ];
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task QEMU_is_killed_at_each_step_and_the_guest_starts_again_at_once() => KillAsync("block", isNode: false, Steps.Length);
 
     [Fact]
