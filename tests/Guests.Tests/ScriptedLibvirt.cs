@@ -90,6 +90,14 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         return ChangeAsync(guest, part, domain => DriveOf(domain, new DomainDisk(disk).Target).ReplaceWith(new XElement(disk)));
     }
 
+    public async Task CorrectAsync(Guid guest, Func<DomainXml, IEnumerable<XElement>> corrections)
+    {
+        foreach (var disk in corrections(await DefinitionAsync($"{guest}")))
+        {
+            await UpdateAsync(guest, DomainPart.Stored, disk);
+        }
+    }
+
     public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive)
     {
         if (part == DomainPart.Running && KeepsDisks)

@@ -53,6 +53,10 @@ interface ILibvirtDomains
     /// <summary>Replaces the drive that has the same target.</summary>
     Task UpdateAsync(Guid guest, DomainPart part, XElement disk);
 
+    /// <summary>Replaces drives of the stored definition. The node's other edits of that definition wait meanwhile.</summary>
+    /// <param name="corrections">Returns the new elements for the definition as it is.</param>
+    Task CorrectAsync(Guid guest, Func<DomainXml, IEnumerable<XElement>> corrections);
+
     /// <summary>Removes a disk, or ejects the medium of a CD-ROM drive. A running guest may keep its disk without an error.</summary>
     Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive);
 

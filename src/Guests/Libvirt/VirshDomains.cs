@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Xml.Linq;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -5,6 +6,9 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>Reaches libvirt's domains through <see cref="Virsh"/>.</summary>
 sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 {
+    /// <summary>libvirt has no conditional update, so the edits of one guest's stored definition take turns.</summary>
+    readonly ConcurrentDictionary<Guid, SemaphoreSlim> turns = [];
+
     public bool IsReachable => mayUseLibvirt && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));
 
     public string Root => "";
@@ -30,7 +34,7 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task<bool> HasManagedSaveAsync(Guid guest) => Virsh.HasManagedSaveAsync(guest);
 
-    public Task DefineAsync(DomainXml domain) => Virsh.DefineAsync(domain);
+    public Task DefineAsync(DomainXml domain) => EditAsync(domain.Uuid, DomainPart.Stored, () => Virsh.DefineAsync(domain));
 
     public Task UndefineAsync(Guid guest) => Virsh.RunAsync("undefine", $"{guest}", "--keep-nvram");
 
@@ -45,14 +49,22 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     }
 
     public Task AttachAsync(Guid guest, DomainPart part, XElement disk) =>
-        Virsh.RunAsync("attach-device", $"{guest}", disk, OptionOf(part), "--file");
+        EditAsync(guest, part, () => Virsh.RunAsync("attach-device", $"{guest}", disk, OptionOf(part), "--file"));
 
-    public Task UpdateAsync(Guid guest, DomainPart part, XElement disk) =>
-        Virsh.RunAsync("update-device", $"{guest}", disk, OptionOf(part), "--file");
+    public Task UpdateAsync(Guid guest, DomainPart part, XElement disk) => EditAsync(guest, part, () => ReplaceAsync(guest, part, disk));
 
-    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => drive.IsCdrom
+    public Task CorrectAsync(Guid guest, Func<DomainXml, IEnumerable<XElement>> corrections) =>
+        EditAsync(guest, DomainPart.Stored, async () =>
+        {
+            foreach (var disk in corrections(await DefinitionAsync($"{guest}")))
+            {
+                await ReplaceAsync(guest, DomainPart.Stored, disk);
+            }
+        });
+
+    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => EditAsync(guest, part, () => drive.IsCdrom
         ? Virsh.RunAsync("change-media", $"{guest}", drive.Target, "--eject", OptionOf(part))
-        : Virsh.RunAsync("detach-disk", $"{guest}", drive.Target, OptionOf(part));
+        : Virsh.RunAsync("detach-disk", $"{guest}", drive.Target, OptionOf(part)));
 
     public Task MirrorAsync(Guid guest, string target, XElement copy) =>
         Virsh.RunAsync("blockcopy", $"{guest}", copy, target, "--reuse-external", "--transient-job", "--xml");
@@ -64,4 +76,26 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     public Task ThawAsync(Guid guest) => Virsh.RunAsync("domfsthaw", $"{guest}");
 
     static string OptionOf(DomainPart part) => part == DomainPart.Running ? "--live" : "--config";
+
+    static Task<string> ReplaceAsync(Guid guest, DomainPart part, XElement disk) =>
+        Virsh.RunAsync("update-device", $"{guest}", disk, OptionOf(part), "--file");
+
+    async Task EditAsync(Guid guest, DomainPart part, Func<Task> edit)
+    {
+        if (part == DomainPart.Running)
+        {
+            await edit();
+            return;
+        }
+        var turn = turns.GetOrAdd(guest, _ => new SemaphoreSlim(1));
+        await turn.WaitAsync();
+        try
+        {
+            await edit();
+        }
+        finally
+        {
+            turn.Release();
+        }
+    }
 }

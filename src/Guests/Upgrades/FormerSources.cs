@@ -54,14 +54,9 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements el
     {
         var needsRecord = PortableXml.RevisionOf(domain) is not null && domain.Disks.Any(SourceLabel.IsMissing);
         var record = needsRecord ? await registered.FindRecordAsync(domain.Uuid, map.Volumes) : null;
-        if (!CorrectionsOf(domain, record, map).Any())
+        if (CorrectionsOf(domain, record, map).Any())
         {
-            return;
-        }
-        var stored = await host.Libvirt.DefinitionAsync($"{domain.Uuid}");
-        foreach (var element in CorrectionsOf(stored, record, map))
-        {
-            await host.Libvirt.UpdateAsync(stored.Uuid, DomainPart.Stored, element);
+            await host.Libvirt.CorrectAsync(domain.Uuid, stored => CorrectionsOf(stored, record, map));
         }
     }
 

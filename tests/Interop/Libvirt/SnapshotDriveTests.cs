@@ -62,6 +62,36 @@ public sealed class SnapshotDriveTests
         Assert.Contains($":{1L << 62}", await pool.A.DoAsync("virsh domblklist vm; virsh destroy vm"));
     }
 
+    [Fact(Explicit = true)]
+    public async Task The_labelling_of_an_earlier_definition_does_not_undo_the_definition_that_a_start_writes_meanwhile()
+    {
+        await using var pool = await LibvirtPool.StartAsync("block");
+        await pool.A.DoAsync($"""
+            spm disk create db 16M; spm disk create maps 16M; {IdleGuest.Install} --name vm --disk none; virsh destroy vm
+            spm guest attach vm db; spm guest attach vm maps --read-only; spm guest register vm
+            """);
+        await pool.A.KillAsync("node", "TERM");
+        // The node's virsh delays the labelling until the guest is defined anew, or for 30 s. The start then waits for the labelling.
+        await pool.A.DoAsync("""
+            virsh dumpxml vm | sed "s/:$((1 << 62))//" | virsh define /dev/stdin
+            mkdir /run/slow; cat >/run/slow/virsh <<'END'
+            #!/bin/bash
+            await() { for _ in {1..300}; do [ -e $1 ] || sleep 0.1; done; }
+            [ $2 != update-device ] || { touch /run/slow/labelling; await /run/slow/define; }
+            [ $2 != start ] || await /run/slow/update-device
+            /usr/bin/virsh "$@" && touch /run/slow/$2
+            END
+            chmod +x /run/slow/virsh
+            PATH=/run/slow:$PATH spm node >/run/slow/log 2>&1 </dev/null & echo $! >/run/node.pid
+            """);
+        await pool.A.UntilAsync("the node labels the source", "test -e /run/slow/labelling");
+        await pool.A.JoinedAsync();
+
+        await pool.A.DoAsync("spm disk snapshot maps old; spm guest start vm");
+
+        Assert.Contains($":{1L << 62}", await pool.A.DoAsync("virsh domblklist vm; virsh destroy vm"));
+    }
+
     [Theory]
     [InlineData("block", "true", Explicit = true)]
     [InlineData("block", "spm disk create db 16M; spm guest attach vm db; spm guest register vm")]
