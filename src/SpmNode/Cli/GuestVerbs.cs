@@ -78,7 +78,12 @@ static class GuestVerbs
         {
             await using var node = await At(parsed);
             var left = await node.ForgetGuestAsync(parsed.GetValue(name)!);
-            Output.Print(parsed.GetValue(json), left, PlainText.Line($"guest '{parsed.GetValue(name)}' is no longer watched"));
+            if (left is [])
+            {
+                Output.Print(parsed.GetValue(json), left, PlainText.Line($"guest '{parsed.GetValue(name)}' is no longer watched"));
+                return;
+            }
+            await PrintAsync(parsed, node, left);
         });
         return command.In(parsed => new DomainScope.OfGuest(parsed.GetValue(name)!));
     }
