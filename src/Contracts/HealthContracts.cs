@@ -30,6 +30,9 @@ public sealed record ProblemReply(string Code, string Severity, string Title, st
 
     public IReadOnlyList<string> Disks { get => field ?? []; init; }
 
+    /// <summary>If the hosts report the problem as a warning of their own: the text without their names.</summary>
+    public string? Warning { get; init; }
+
     /// <summary>The domain's name. Only <c>spm health</c> sets it.</summary>
     public string? DomainName { get; init; }
 }

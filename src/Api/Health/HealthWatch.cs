@@ -59,9 +59,8 @@ sealed class HealthWatch(
         {
             return false;
         }
-        // The SPM renews every 2 T + 0.5 s, and this node may notice that one interval later.
-        var isSpmLate = status.LeaderSilentSeconds > (4 * status.IoTimeoutSeconds) + 2;
-        return own.Leads || status.LeaderId is null || status.VacantSeconds is not null || status.LeaseMarginSeconds <= 0 || isSpmLate;
+        return own.Leads || status.LeaderId is null || status.VacantSeconds is not null || status.LeaseMarginSeconds <= 0
+            || PoolState.IsSpmLate(status);
     }
 
     static int ReporterOf(PoolState state)

@@ -74,6 +74,7 @@ static class NodeProblems
             code, SeverityOf(warning, pool), TitleOf(warning, reporters[0]) ?? title, isOfPool ? text : $"on {Words.Names(hosts)}: {text}",
             command.Replace("HOST", Shell.Word(hosts[0]), StringComparison.Ordinal))
         {
+            Warning = isOfPool ? null : text,
             Hosts = isOfPool ? [] : hosts,
             Guests = warning.Guest is { } guest ? [guest] : [],
             Disks = [.. pool.Names.MentionedIn(warning.Text)],
@@ -116,6 +117,7 @@ static class NodeProblems
         {
             Title = title,
             Text = $"{title}: {Words.Names(guests)}. For example, {first.Text}",
+            Warning = null,
             Hosts = [.. ofGuests.SelectMany(problem => problem.Hosts).Distinct()],
             Guests = guests,
             Disks = [.. ofGuests.SelectMany(problem => problem.Disks).Distinct()],

@@ -59,6 +59,9 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         return answer is null || IsNewcomer ? HostCondition.Running : HostCondition.Silent;
     }
 
+    /// <summary>The SPM renews its lease every 2 T + 0.5 s, and another host may notice that one interval later.</summary>
+    public static bool IsSpmLate(StatusReply status) => status.LeaderSilentSeconds > (4 * status.IoTimeoutSeconds) + 2;
+
     public static HostCondition ConditionOf(StatusReply status)
     {
         if (status.LeaseMarginSeconds > 0)

@@ -37,16 +37,13 @@ static class DoctorVerb
             }
             // The node's warnings may duplicate the findings above.
             var ofPool = await PoolCheck.RunAsync(node);
-            findings.AddRange([.. ofPool.Where(one => !findings.Exists(known => !known.Ok && Repeats(one, known)))]);
+            findings.AddRange([.. ofPool.Where(one => !findings.Exists(known => !known.Ok && known.Text == one.Text))]);
             return Output.Report(new CheckReport(findings.TrueForAll(one => one.Ok), findings), parsed.GetValue(json));
         });
         // The checks have their own timeouts.
         return command.In(parsed =>
             parsed.GetValue(config) is null ? new DomainScope.Concurrent(Timeout.InfiniteTimeSpan) : DomainScope.Home);
     }
-
-    /// <summary>A node's warning begins with the name of its host.</summary>
-    static bool Repeats(Finding ofPool, Finding ofHost) => ofPool.Text.EndsWith(ofHost.Text, StringComparison.Ordinal);
 
     static async Task<bool> AnswersAsync(NodeClient node)
     {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.Api.Health;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
@@ -105,25 +106,13 @@ static class NodeCommands
             + (names.Find(active.Volume) is { } name ? $" ('{name}')" : ""),
     });
 
-    static IEnumerable<string[]> Problems(HealthReply health, StatusReply status) =>
-        health.Problems.Select(problem => new[] { PoolHealth.IsWarning(problem, status) ? "warning" : "note", TextOf(problem, status) });
-
-    /// <summary>The status already names its host, and scripts find that host's own warnings by their first words.</summary>
-    static string TextOf(ProblemReply problem, StatusReply status)
-    {
-        var ownPlace = $"on '{status.Name}': ";
-        return problem.Text.StartsWith(ownPlace, StringComparison.Ordinal) ? problem.Text[ownPlace.Length..] : problem.Text;
-    }
+    static IEnumerable<string[]> Problems(HealthReply health, StatusReply status) => health.Problems.Select(problem =>
+        new[] { PoolHealth.IsWarning(problem, status) ? "warning" : "note", PoolHealth.TextOf(problem, status) });
 
     /// <summary>The role as 'spm host list' names it, followed by the node's state.</summary>
     static string Role(string role) => role switch { "leading" => "SPM (leading)", "following" => "HSM (following)", _ => role };
 
-    /// <summary>
-    /// Describes an overdue SPM renewal. Renewals are 2 T + 0.5 s apart, and another host may take as long again to read one.
-    /// </summary>
-    static string Silence(StatusReply status) => status.LeaderSilentSeconds is { } silent && silent > (4 * status.IoTimeoutSeconds) + 2
-        ? $"; unresponsive for {silent:0} s"
-        : "";
+    static string Silence(StatusReply status) => PoolState.IsSpmLate(status) ? $"; unresponsive for {status.LeaderSilentSeconds:0} s" : "";
 
     static Task<NodeClient> At(ParseResult parsed) =>
         CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(10)).OnAsync(parsed.GetValue(on));

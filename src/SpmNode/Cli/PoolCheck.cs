@@ -17,7 +17,8 @@ static class PoolCheck
             return [Finding.Wrong("node", silent.Message)];
         }
         var problems = (await PoolHealth.ReadAsync(node, status)).Problems;
-        var findings = problems.Select(problem => new Finding(!PoolHealth.IsWarning(problem, status), PlaceOf(problem), problem.Text));
+        var findings = problems.Select(problem =>
+            new Finding(!PoolHealth.IsWarning(problem, status), PlaceOf(problem), PoolHealth.TextOf(problem, status)));
         if (problems.Any(problem => problem.Code == ProblemCode.Unchecked && problem.Hosts.Contains(status.Name)))
         {
             // Further requests would wait for the storage again.

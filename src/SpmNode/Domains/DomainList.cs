@@ -40,11 +40,8 @@ static class DomainList
 
     public static async Task<int> PrintStatusAsync(DomainRoute route, string? on, bool asJson)
     {
-        var judging = DomainQuery.AskAsync(
-            TokenClient.OfUser, route.All, async node => await PoolHealth.ReadAsync(await node.OnAsync(on)), DomainQuery.HealthTimeout);
         var rows = await ReadAsync(route, on);
-        var verdicts = (await judging).ToDictionary(answer => answer.Domain.Name, answer => answer.Value);
-        rows = rows.ConvertAll(row => row with { Status = row.Status is { } status ? status with { Health = verdicts[row.Name] } : null });
+        rows = [.. await Task.WhenAll(rows.Select(row => WithHealthAsync(row, route, on)))];
         if (asJson)
         {
             var reply = JsonSerializer.SerializeToNode(rows[0].Status, WireJson.Options) ?? new JsonObject();
@@ -56,12 +53,30 @@ static class DomainList
         var lines =
             from row in rows
             from problem in row.Status?.Health?.Problems ?? []
-            group row.Name by (Label: PoolHealth.IsWarning(problem, row.Status!) ? "warning" : "note", problem.Text);
+            let label = PoolHealth.IsWarning(problem, row.Status!) ? "warning" : "note"
+            group row.Name by (Label: label, Text: PoolHealth.TextOf(problem, row.Status!));
         foreach (var same in lines)
         {
             Console.Out.WriteLine(PlainText.Line($"{same.Key.Label} ({string.Join(", ", same)}): {same.Key.Text}"));
         }
         return ReportUnavailable(rows);
+    }
+
+    /// <summary>A domain that has not answered is not asked again, because its storage may hang.</summary>
+    static async Task<Row> WithHealthAsync(Row row, DomainRoute route, string? on)
+    {
+        if (row.Status is not { } status)
+        {
+            return row;
+        }
+        if (row.Domain is null)
+        {
+            return row with { Status = status with { Health = PoolHealth.OfOneNode(status, "the domain is unavailable") } };
+        }
+        var answer = await DomainQuery.AskOneAsync(
+            TokenClient.OfUser, route.Get(row.Name).Url, async node => await PoolHealth.ReadAsync(await node.OnAsync(on)),
+            DomainQuery.HealthTimeout);
+        return row with { Status = status with { Health = answer.Value ?? PoolHealth.OfOneNode(status, answer.Failure!.Message) } };
     }
 
     /// <remarks>

@@ -39,7 +39,11 @@ static class PoolHealth
     public static bool IsWarning(ProblemReply problem, StatusReply node) =>
         problem.Severity != Severity.Note || (problem.Hosts.Contains(node.Name) && problem.Code != ProblemCode.Maintenance);
 
-    static HealthReply OfOneNode(StatusReply status, string why)
+    /// <summary>Scripts find a node's own warnings by their first words, so the node's status and doctor put no host before them.</summary>
+    public static string TextOf(ProblemReply problem, StatusReply node) =>
+        problem.Hosts.Contains(node.Name) ? problem.Warning ?? problem.Text : problem.Text;
+
+    public static HealthReply OfOneNode(StatusReply status, string why)
     {
         var alone = new PoolState(new HostReport(status, [], [], []), [], new Dictionary<int, HostAnswer>(), DateTimeOffset.UtcNow);
         return HealthReply.Of([.. NodeProblems.Of(alone), Unchecked(why)]);

@@ -154,6 +154,7 @@ public sealed class ProblemListTests
         var problem = Assert.Single((await pool.JudgeAsync()).Problems);
 
         Assert.Equal("on 'h2': guest 'vm' is paused because disk 'db' is out of space: no room", problem.Text);
+        Assert.Equal("guest 'vm' is paused because disk 'db' is out of space: no room", problem.Warning);
     }
 
     [Fact]

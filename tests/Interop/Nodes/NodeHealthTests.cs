@@ -27,8 +27,9 @@ public sealed class NodeHealthTests
         var health = await AwaitVerdictAsync(other, exitCode: 2, ProblemCode.NoSpm, ProblemCode.HostLostWithDisks);
 
         var (status, doctor) = (await RunAsync(other, "status"), await CliSpm.RunAsync("doctor", "--url", other.Url));
-        Assert.All(health.Problems, problem => Assert.Contains(problem.Text, status.Output));
-        Assert.All(health.Problems, problem => Assert.Contains(problem.Text, doctor.Output));
+        Assert.All(health.Problems, problem => Assert.Contains(problem.Warning ?? problem.Text, status.Output));
+        Assert.All(health.Problems, problem => Assert.Contains(problem.Warning ?? problem.Text, doctor.Output));
+        Assert.DoesNotContain($"on 'host{other.HostId}': ", status.Output + doctor.Output);
         Assert.DoesNotContain("takes over", status.Output + doctor.Output);
         await Assert.ThrowsAsync<Refusal>(() => other.Client.AskAsync(new DeleteVolumeRequest("db")));
         await NodeCluster.WaitAsync("a host that is no SPM announces the problem", async () =>
