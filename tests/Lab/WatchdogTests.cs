@@ -7,8 +7,8 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-block")]
 public class WatchdogTests(ITestOutputHelper output)
 {
-    [Theory]
-    [InlineData("/dev/watchdog0", "Software Watchdog", Explicit = true)]
+    [Theory(Explicit = true)]
+    [InlineData("/dev/watchdog0", "Software Watchdog")]
     [InlineData("/dev/watchdog1", "i6300ESB timer")]
     public async Task A_host_whose_node_stands_still_is_reset_if_it_is_SPM(string watchdog, string identity)
     {

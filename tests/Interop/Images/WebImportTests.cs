@@ -65,7 +65,7 @@ public sealed class WebImportTests
     public void A_message_loses_the_password_of_a_proxy() =>
         Assert.Equal("proxy 'http://proxy.test/' failed", WebDownload.Redact("proxy 'http://me:p@ss w@proxy.test/' failed"));
 
-    [Fact]
+    [Fact(Explicit = true)]
     [Trait("suite", "guests")]
     public async Task Images_arrive_whole_over_broken_connections_and_bad_ones_leave_nothing()
     {

@@ -8,7 +8,7 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed partial class CloudImageTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Three_commands_lead_from_an_address_to_a_running_guest_which_is_backed_up_stopped_and_running()
     {
         await using var pool = await LibvirtPool.StartAsync("file");

@@ -33,7 +33,7 @@ public sealed class DeletedDiskTests
         await pool.A.RefusedAsync("virsh start earlier", Gone);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R52_a_registered_guest_keeps_its_branch_and_takes_no_other_disk_for_an_edit()
     {
         await using var pool = await LibvirtPool.StartAsync("block");

@@ -8,7 +8,7 @@ namespace OvirtSpm.Interop.Libvirt;
 public sealed class LibvirtPauseTests
 {
     /// <summary>libvirt reports the kind of a device's first error for as long as the guest runs.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_that_once_had_a_storage_error_later_waits_for_space()
     {
         await using var pool = await LibvirtPool.StartAsync("block");

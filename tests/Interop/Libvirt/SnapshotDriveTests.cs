@@ -48,7 +48,7 @@ public sealed class SnapshotDriveTests
         Assert.Contains("is vda of", await pool.A.DoAsync($"spm guest attach vm db {mode}; virsh start vm; virsh destroy vm"));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_registered_guest_follows_its_read_only_disk_although_an_earlier_release_has_defined_it()
     {
         await using var pool = await LibvirtPool.StartAsync("block");
@@ -116,7 +116,7 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync("virsh start vm; virsh destroy vm");
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task G7_a_saved_guest_resumes_after_a_snapshot_of_its_read_only_disk_but_not_after_a_change(string kind)

@@ -74,7 +74,7 @@ public sealed class DiskTests
         Assert.Equal(await DeleteAsync(), await DeleteAsync());
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block", Explicit = true)]
     [InlineData("file")]
     public async Task Every_way_to_delete_or_revert_a_protected_disk_is_refused(string kind)

@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Live;
 [Trait("suite", "guests")]
 public sealed class LiveCompactTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Discarded_space_returns_to_the_pool_while_the_guest_writes_and_snapshots_stay()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db", "raw");

@@ -10,7 +10,7 @@ public sealed class LiveLunTests
 {
     const long Gib = 1L << 30;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_LUN_is_replaced_while_the_guest_writes() => ReplaceAsync(async (pool, lun) =>
     {
         // The command is killed at the first of the two disks' snapshots.

@@ -10,7 +10,7 @@ public sealed class LiveReserveTests
 {
     const string Reserved = "reserved for running guests";
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData(0, Explicit = true)]
     [InlineData(200)]
     public async Task Maintenance_that_does_not_fit_is_refused_before_it_changes_anything(int reserveMib)

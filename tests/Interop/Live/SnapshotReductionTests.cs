@@ -8,7 +8,7 @@ public sealed class SnapshotReductionTests
 {
     const long ExtentBytes = 128L << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task R51_a_snapshot_is_reduced_when_it_is_taken_on_request_and_after_a_merge_into_it()
     {
         await using var pool = await LivePool.StartAsync("block", 2, "db");

@@ -8,11 +8,11 @@ using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Interop.Live;
 
-/// <summary>Every live operation on disks with a <see cref="DiskTuning"/>. <c>tests/debian13.sh</c> runs them with QEMU 10.</summary>
+/// <summary>Every live operation on disks with a <see cref="DiskTuning"/>. <c>tests/debian13.sh --full</c> uses QEMU 10.</summary>
 [Trait("suite", "guests")]
 public sealed class TunedDiskTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_disk_with_an_io_thread_and_filters_survives_backups_and_changes_of_its_chain()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");

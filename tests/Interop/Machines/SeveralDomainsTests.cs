@@ -79,6 +79,7 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
                 }
                 var status = await a.TypeAsync("SPM_DOMAIN_TIMEOUT= spm status");
                 Assert.Contains($"domain '{frozen}'", status.Error);
+                Assert.Matches(@"(?m)^warning \(.*\): no watchdog", status.Output);
                 NodeCluster.Report($"figure: with '{frozen}' frozen, spm status took {status.Took.TotalSeconds:0.0} s");
             }
             finally

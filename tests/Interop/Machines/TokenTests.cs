@@ -47,7 +47,7 @@ public sealed class TokenTests : IAsyncLifetime
         await NodeCluster.WaitAsync("the token is worth nothing any more", async () => await AskAsync("https", "/metrics", token) == "401");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Volumes_move_between_pools_of_different_machines_and_back()
     {
         (await hosta.TypeAsync("head -c 8M /dev/urandom > /run/disk; spm volume import /run/disk --format raw --alias db")).Succeeded();

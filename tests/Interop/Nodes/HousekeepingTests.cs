@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Nodes;
 [Trait("suite", "cluster")]
 public sealed class HousekeepingTests
 {
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
     public async Task A_host_is_forgotten_and_the_timeouts_change_without_the_loss_of_tokens_or_events(string kind)

@@ -7,7 +7,7 @@ namespace OvirtSpm.Interop.Nodes;
 [Trait("suite", "cluster")]
 public sealed class NodeEventsTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task After_a_hand_over_and_a_crash_every_node_tells_who_led_and_why_no_longer()
     {
         await using var cluster = await NodeCluster.CreateAsync(extent: "8M");

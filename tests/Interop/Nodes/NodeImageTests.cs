@@ -13,7 +13,7 @@ public sealed class NodeImageTests
 {
     const long Mib = 1L << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Snapshots_are_kept_apart_and_merged_without_a_byte_lost()
     {
         await using var pool = await PoolAsync();

@@ -56,7 +56,7 @@ public sealed class NodeShareTests
         Assert.False(File.Exists(handed.Output.Trim()));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_full_file_system_pauses_a_guest_and_space_lets_it_go_on()
     {
         const uint EndSector = 128 * 1024; // 64 MiB

@@ -8,7 +8,7 @@ namespace OvirtSpm.Interop.Nodes;
 [Trait("suite", "cluster")]
 public sealed class NodeSpaceRuleTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Rules_set_at_one_node_hold_at_the_SPM_are_warned_of_once_and_garbage_is_collected_there()
     {
         DemoTools.Need("qemu-img");

@@ -11,7 +11,7 @@ public sealed class NodeTaskTests
 {
     const long Mib = 1L << 20;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_copy_and_an_upload_are_followed_and_the_next_SPM_tells_what_became_of_them()
     {
         DemoTools.Need("qemu-img", "qemu-io", "qemu-storage-daemon");

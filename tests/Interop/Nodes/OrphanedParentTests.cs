@@ -8,7 +8,7 @@ public sealed class OrphanedParentTests
     /// A node that died after the first layer of an activation leaves the same on the storage as this test does.
     [Theory]
     [InlineData("block")]
-    [InlineData("file")]
+    [InlineData("file", Explicit = true)]
     public async Task Deactivating_a_disk_releases_the_parents_that_a_dead_node_left_active(string kind)
     {
         await using var cluster = await (kind == "file" ? NodeCluster.InDirectoryAsync() : NodeCluster.CreateAsync());

@@ -49,7 +49,7 @@ public sealed class ProxmoxMigrationTests
             VerifyingGuest.WritesIn([await cluster.ExportAsync(disks[0]), await cluster.ExportAsync(disks[1])]);
     }
 
-    [Theory]
+    [Theory(Explicit = true)]
     [InlineData(9)]
     [InlineData(10, Explicit = true)]
     public async Task A_VM_with_an_EFI_disk_and_TPM_state_survives_a_restart_of_the_node_and_migrates(int machine)

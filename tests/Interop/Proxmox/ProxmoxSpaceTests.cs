@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Proxmox;
 [Trait("suite", "proxmox")]
 public sealed class ProxmoxSpaceTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_guest_continues_by_itself_after_a_full_pool_and_after_the_death_of_the_SPM()
     {
         await using var cluster = await ProxmoxCluster.StartAsync("block", "--hold-limit", "0.5");

@@ -13,7 +13,7 @@ namespace OvirtSpm.Interop.Web;
 [Trait("suite", "product")]
 public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium>
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_disks_life_and_the_host_buttons_work_on_the_page_of_a_host_that_is_not_the_SPM()
     {
         await using var pool = await LivePool.StartAsync("block", 2, ioTimeout: 2, "db", "web");

@@ -7,7 +7,7 @@ namespace OvirtSpm.SpmNode.Tests.Packaging;
 [Trait("suite", "product")]
 public sealed partial class PackageTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public void The_package_has_a_program_that_runs_by_itself()
     {
         Tool.Needs("dpkg-deb");
