@@ -53,7 +53,7 @@ interface ILibvirtDomains
     /// <summary>Replaces the drive that has the same target.</summary>
     Task UpdateAsync(Guid guest, DomainPart part, XElement disk);
 
-    /// <summary>Replaces drives of the stored definition. The node's other edits of that definition wait meanwhile.</summary>
+    /// <summary>Replaces drives of the stored definition. The node's other changes of its drives wait meanwhile.</summary>
     /// <param name="corrections">Returns the new elements for the definition as it is.</param>
     Task CorrectAsync(Guid guest, Func<DomainXml, IEnumerable<XElement>> corrections);
 

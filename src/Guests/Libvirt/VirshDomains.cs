@@ -6,7 +6,7 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>Reaches libvirt's domains through <see cref="Virsh"/>.</summary>
 sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 {
-    /// <summary>libvirt has no conditional update, so the edits of one guest's stored definition take turns.</summary>
+    /// <summary>libvirt has no conditional update, so whatever changes the drives of one stored definition takes turns.</summary>
     readonly ConcurrentDictionary<Guid, SemaphoreSlim> turns = [];
 
     public bool IsReachable => mayUseLibvirt && (File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock"));

@@ -8,7 +8,8 @@ using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Interop.Live;
 
-/// <summary>Every live operation on disks with a <see cref="DiskTuning"/>. <c>tests/debian13.sh --full</c> uses QEMU 10.</summary>
+/// <summary>Every live operation on disks with a <see cref="DiskTuning"/>.</summary>
+/// <remarks><c>tests/debian13.sh soak TunedDiskTests</c> runs them with QEMU 10.</remarks>
 [Trait("suite", "guests")]
 public sealed class TunedDiskTests
 {
