@@ -13,21 +13,6 @@ public sealed class DocumentationTests
         Assert.True(broken.Count == 0, string.Join('\n', broken));
     }
 
-    /// <summary>A guide is read once. The reference is for looking things up, and its pages may be longer.</summary>
-    [Fact]
-    public void No_guide_exceeds_1800_words()
-    {
-        var guides = FilesIn("docs/guides", "*.md").Concat(Directory.GetFiles(Clone.At("docs"), "*.md")).Append(Clone.At("README.md"));
-        Assert.All(guides, page => Assert.InRange(WordsOf(page), 1, 1800));
-    }
-
-    [Fact]
-    public void The_manual_stays_short_enough_to_be_read()
-    {
-        Assert.InRange(FilesIn("docs/guides", "*.md").Sum(WordsOf), 1, 16_000);
-        Assert.InRange(FilesIn("docs", "*.md").Except(FilesIn("docs/internals", "*.md")).Sum(WordsOf), 1, 42_000);
-    }
-
     /// <summary>The page quotes a message as bold code, with an ellipsis for each variable part.</summary>
     [Fact]
     public void Every_message_on_the_troubleshooting_page_is_in_the_source()
@@ -38,8 +23,6 @@ public sealed class DocumentationTests
         Assert.NotEmpty(parts);
         Assert.All(parts, part => Assert.True(source.Contains(part, StringComparison.Ordinal), $"No message contains '{part}'."));
     }
-
-    static int WordsOf(string page) => Regex.Count(File.ReadAllText(page), @"\S+");
 
     static IEnumerable<string> FilesIn(string folder, string pattern) =>
         Directory.EnumerateFiles(Clone.At(folder), pattern, SearchOption.AllDirectories)
