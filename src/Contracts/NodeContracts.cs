@@ -101,8 +101,14 @@ public sealed record WarningReply(string Level, string Text)
     /// <summary>The other host that the warning is about.</summary>
     public int? HostId { get; init; }
 
-    /// <summary>Gives the warning this code, unless it has one.</summary>
-    public WarningReply OrCode(string code) => this with { Code = Code ?? code };
+    /// <summary>The UUIDs of the volumes that the warning is about. Null from nodes up to version 1.3.0.</summary>
+    public IReadOnlyList<string>? Volumes { get; init; }
+
+    /// <summary>What has led to the warning, without its subject. Warnings with the same cause are reported as one problem.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>Gives the warning this code unless it has one, and a list of volumes, by which it differs from earlier releases.</summary>
+    public WarningReply OrCode(string code) => this with { Code = Code ?? code, Volumes = Volumes ?? [] };
 }
 
 /// <summary>A multipath device of the domain, as seen by this host.</summary>

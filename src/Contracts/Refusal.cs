@@ -30,6 +30,9 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>R30: a running machine with the same machine id holds this node's host id.</summary>
     public bool IsHeldByTwin { get; init; }
 
+    /// <summary>One of the two hosts is joining the pool, and the other does not accept its key yet.</summary>
+    public bool IsHostJoining { get; init; }
+
     /// <summary>The server does not know the route: it is an earlier release, or not a node.</summary>
     public bool IsUnknownRoute { get; init; }
 

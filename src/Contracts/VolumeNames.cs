@@ -25,9 +25,9 @@ public sealed partial class VolumeNames
 
     public static bool MentionsVolume(string message) => Mention().IsMatch(message);
 
-    /// <summary>The names of the disks that a message mentions by UUID.</summary>
-    public IEnumerable<string> MentionedIn(string message) =>
-        Mention().Matches(message).Select(mention => Find(mention.Groups["uuid"].Value)).OfType<string>().Distinct();
+    /// <summary>The UUIDs that <see cref="Apply"/> would look up in a message.</summary>
+    public static IEnumerable<string> MentionedIn(string message) =>
+        Mention().Matches(message).Select(mention => mention.Groups["uuid"].Value).Distinct();
 
     /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. Commands keep their UUIDs.</summary>
     public string Apply(string message) => Mention().Replace(message, mention =>

@@ -45,7 +45,7 @@ sealed class GrowthRefusals(TimeProvider clock)
     }
 
     /// <summary>Returns one warning per distinct reason.</summary>
-    public IReadOnlyList<string> Warnings()
+    public IReadOnlyList<WarningReply> Warnings()
     {
         foreach (var (volume, last) in seen)
         {
@@ -55,7 +55,7 @@ sealed class GrowthRefusals(TimeProvider clock)
             }
         }
         return [.. seen.Where(one => one.Value.Why is not null).GroupBy(one => Reason(one.Key, one.Value.Why!))
-            .Select(Describe).Order(StringComparer.Ordinal)];
+            .Select(Describe).OrderBy(warning => warning.Text, StringComparer.Ordinal)];
     }
 
     bool IsRecent(Last last) => clock.GetElapsedTime(last.At) <= Lifetime;
@@ -71,12 +71,15 @@ sealed class GrowthRefusals(TimeProvider clock)
     /// <param name="WithoutSpmSince">The time of the first request that failed for lack of an SPM; null if that is not the reason.</param>
     sealed record Last(Refusal? Why, long At, long? WithoutSpmSince);
 
-    static string Describe(IEnumerable<KeyValuePair<Guid, Last>> same)
+    static WarningReply Describe(IEnumerable<KeyValuePair<Guid, Last>> same)
     {
-        var (volumes, newest) = (same.Count(), same.MaxBy(one => one.Value.At));
+        List<string> volumes = [.. same.Select(one => $"{one.Key}")];
+        var newest = same.MaxBy(one => one.Value.At);
         var why = ExtendCause.Of(newest.Value.Why!.Message, $"{newest.Key}");
-        return volumes == 1
-            ? $"volume {same.First().Key} needs space but cannot be extended: {why}"
-            : $"{volumes} volumes on this host need space but cannot be extended: {why}";
+        var need = volumes is [var only] ? $"volume {only} needs" : $"{volumes.Count} volumes on this host need";
+        return new WarningReply(WarningReply.Bad, $"{need} space but cannot be extended: {why}")
+        {
+            Code = ProblemCode.ExtendRefused, Volumes = volumes, Cause = why,
+        };
     }
 }

@@ -9,21 +9,33 @@ sealed class GuestPauses(string guest, TimeProvider clock, IPoolHistory history)
     long? since;
 
     /// <summary>R45: why its storage has paused a guest, and what to do. Null if it has not.</summary>
-    public static string? Warning(string guest, GuestState state)
+    public static WarningReply? Warning(string guest, GuestState state)
     {
         var detail = state.Detail.Length > 0 ? $": {state.Detail}" : null;
         if (state.IsPausedOnError)
         {
-            return $"guest '{guest}' is paused on a storage error{detail}";
+            return Paused($"on a storage error{detail}");
         }
-        var full = state.Disks.Where(disk => disk.PausedForSpace && disk.Phase != DiskPhase.Lost).MaxBy(disk => disk.Detail.Length);
-        return !state.Connected ? null
-            : full is not null ? $"guest '{guest}' is paused because volume {full.Volume.Volume} is out of space"
-                + (full.Detail.Length > 0 ? $": {ExtendCause.Of(full.Detail, $"{full.Volume.Volume}")}"
-                    : detail ?? ". It resumes when the pending extend is granted")
-            : state.RunStatus == "io-error" ? $"guest '{guest}' is paused on an I/O error"
-                + (detail ?? ". Check the storage of its disks outside this domain, then resume it")
+        if (!state.Connected)
+        {
+            return null;
+        }
+        var waiting = state.Disks.Where(disk => disk.PausedForSpace && disk.Phase != DiskPhase.Lost).ToList();
+        if (waiting.MaxBy(disk => disk.Detail.Length) is { } full)
+        {
+            var cause = full.Detail.Length > 0 ? ExtendCause.Of(full.Detail, $"{full.Volume.Volume}") : null;
+            var ending = cause is null ? detail ?? ". It resumes when the pending extend is granted" : $": {cause}";
+            return Paused($"because volume {full.Volume.Volume} is out of space{ending}") with
+            {
+                Volumes = waiting.ConvertAll(disk => $"{disk.Volume.Volume}"), Cause = cause,
+            };
+        }
+        return state.RunStatus == "io-error"
+            ? Paused($"on an I/O error{detail ?? ". Check the storage of its disks outside this domain, then resume it"}")
             : null;
+
+        WarningReply Paused(string why) =>
+            new(WarningReply.Bad, $"guest '{guest}' is paused {why}") { Code = ProblemCode.GuestPaused, Guest = guest };
     }
 
     /// <summary>Called from the guest's loop after every change.</summary>

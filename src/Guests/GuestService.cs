@@ -72,10 +72,7 @@ sealed class GuestService(
         guests.Values.Where(guest => guest.Watch.State.IsPausedOnError).Select(guest => guest.Describe());
 
     public IEnumerable<WarningReply> PauseWarnings =>
-        from guest in guests.Values
-        let text = GuestPauses.Warning(guest.Name, guest.Watch.State)
-        where text is not null
-        select new WarningReply(WarningReply.Bad, text) { Code = ProblemCode.GuestPaused, Guest = guest.Name };
+        guests.Values.Select(guest => GuestPauses.Warning(guest.Name, guest.Watch.State)).OfType<WarningReply>();
 
     /// <summary>Starts watching a guest. Repeating the request updates its resume behavior.</summary>
     public GuestReply Watch(WatchGuestRequest request)

@@ -72,7 +72,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         if (members.IsRejoining(there.IdnHost, there.Port))
         {
             // A redirect would lead to a refusal that blames the user's permissions.
-            throw Refusal.Unavailable(MemberHandler.Joining);
+            throw MemberHandler.HostIsJoining();
         }
         keyless[url] = Environment.TickCount64;
     }

@@ -7,9 +7,11 @@ namespace OvirtSpm.Api.Client;
 /// <param name="isOpen">This node accepts plain HTTP from any address.</param>
 sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageHandler
 {
-    public const string Joining = "a host that this request needs is joining the pool, and is not accepted yet. Try again shortly.";
+    const string Joining = "a host that this request needs is joining the pool, and is not accepted yet. Try again shortly.";
 
     volatile Kept? kept;
+
+    public static Refusal HostIsJoining() => new(RefusalCode.Unavailable, Joining) { IsHostJoining = true };
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -26,7 +28,7 @@ sealed class MemberHandler(IMembers members, bool isOpen = false) : HttpMessageH
         {
             // The cause is this host's unpublished key, not the user's permissions. Callers retry on Unavailable.
             response.Dispose();
-            throw Refusal.Unavailable(Joining);
+            throw HostIsJoining();
         }
         return response;
     }

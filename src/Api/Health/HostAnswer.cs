@@ -13,6 +13,9 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <summary>The host is silent because its node has just released the host id, which this node's table does not show yet.</summary>
     public bool HasLeft { get; init; }
 
+    /// <summary>The host is silent because it or this host has just joined, and the other does not accept its key yet.</summary>
+    public bool IsJoining { get; init; }
+
     /// <returns>Null for a host that is not queried, because it has no running node.</returns>
     public static async Task<HostAnswer?> AskAsync(IPoolSource pool, HostReply host, TimeProvider clock)
     {
@@ -31,7 +34,7 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
         }
         catch (Refusal silent)
         {
-            return new HostAnswer(null, silent.Message);
+            return new HostAnswer(null, silent.Message) { IsJoining = silent.IsHostJoining };
         }
         catch (TimeoutException)
         {

@@ -14,6 +14,6 @@ sealed record HostReport(
     /// <summary>The host is the SPM, or is still handing that role over.</summary>
     public bool Leads => Status.Role is Leading or "draining";
 
-    public IReadOnlyList<WarningReply> Warnings =>
-        Status.Ranked ?? [.. Status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))];
+    /// <summary>The node's warnings, each with its code and its volumes, whichever release it runs.</summary>
+    public IReadOnlyList<WarningReply> Warnings => EarlierWarnings.Convert(Status);
 }

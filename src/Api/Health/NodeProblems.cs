@@ -7,6 +7,7 @@ static class NodeProblems
     const int ManyGuests = 4;
 
     /// <summary>The title and the command of each code. <c>HOST</c> stands for the first host that reports the warning.</summary>
+    /// <remarks>A warning of the level <see cref="WarningReply.Bad"/> becomes a critical problem.</remarks>
     static readonly Dictionary<string, (string Title, string Command)> kinds = new()
     {
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
@@ -33,8 +34,8 @@ static class NodeProblems
         var problems = pool.Reports
             .SelectMany(
                 report => report.Warnings.Where(warning => !IsCovered(warning, report, pool)), (report, warning) => (report, warning))
-            .GroupBy(one => one.warning, one => one.report)
-            .Select(same => Describe(same.Key, [.. same], pool));
+            .GroupBy(one => one.warning with { Volumes = null })
+            .Select(same => Describe(same.First().warning, [.. same.Select(one => one.report)], pool));
         // The order of the codes above puts what guests suffer before its causes.
         return problems.GroupBy(problem => problem.Code).OrderBy(same => kinds.Keys.TakeWhile(code => code != same.Key).Count())
             .SelectMany(same => Fold([.. same]));
@@ -49,9 +50,10 @@ static class NodeProblems
         }
         if (warning.Code == ProblemCode.ExtendRefused)
         {
-            var cause = warning.Text[(warning.Text.IndexOf(": ", StringComparison.Ordinal) + 1)..];
-            return report.Warnings.Any(other =>
-                other.Code == ProblemCode.GuestPaused && other.Text.Contains(cause, StringComparison.Ordinal));
+            var paused = report.Warnings.Where(one => one.Code == ProblemCode.GuestPaused).ToList();
+            var hasSameCause = warning.Cause is not null && paused.Exists(one => one.Cause == warning.Cause);
+            var hasSameVolumes = warning.Volumes is [_, ..] volumes && !volumes.Except(paused.SelectMany(one => one.Volumes!)).Any();
+            return hasSameCause || hasSameVolumes;
         }
         var other = pool.Hosts.FirstOrDefault(host => host.HostId == warning.HostId);
         if (warning.Code != ProblemCode.Unreachable || other is null)
@@ -77,7 +79,7 @@ static class NodeProblems
             Warning = isOfPool ? null : text,
             Hosts = isOfPool ? [] : hosts,
             Guests = warning.Guest is { } guest ? [guest] : [],
-            Disks = [.. pool.Names.MentionedIn(warning.Text)],
+            Disks = [.. warning.Volumes!.Select(pool.Names.Find).OfType<string>().Distinct()],
         };
     }
 

@@ -1,4 +1,3 @@
-using OvirtSpm.Api.Client;
 using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Api.Health;
@@ -52,7 +51,7 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         {
             return HostCondition.Lost;
         }
-        if (host.Kind == "joining" || answer is { HasLeft: true } or { Silence: MemberHandler.Joining })
+        if (host.Kind == "joining" || answer is { HasLeft: true } or { IsJoining: true })
         {
             return HostCondition.Restarting;
         }

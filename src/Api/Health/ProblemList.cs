@@ -15,9 +15,13 @@ static class ProblemList
         var hasAbsentHost = pool.Members.Any(host => pool.ConditionOf(host) is not (HostCondition.Running or HostCondition.WithoutHostId));
         return hasAbsentHost || pool.Reports.Exists(report =>
             report.Backups is not []
-            || report.Warnings.Any(warning => VolumeNames.MentionsVolume(warning.Text))
+            || report.Warnings.Any(ConcernsDisks)
             || report.Tasks.Any(task => IsStuck(task, report, pool)));
     }
+
+    /// <summary>Such a warning is shown with the names of the disks instead of their UUIDs.</summary>
+    static bool ConcernsDisks(WarningReply warning) =>
+        warning.Volumes is not [] || warning.Guest is not null || warning.Code is ProblemCode.Guest or ProblemCode.TaskStuck;
 
     /// <summary>A served backup makes no progress while its client reads it, which may take a night.</summary>
     static bool IsStuck(TaskReply task, HostReport report, PoolState pool)

@@ -27,7 +27,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 WarningReply.Bad, $"{user} has lost its disks here, because a migration left them on another host. Stop it on this host")),
         .. disks.List.All.Where(one => one is { IsCovered: true, HasEnded: true }).Select(one => new WarningReply(
             WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
-                + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'")),
+                + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'") { Volumes = [$"{one.Volume}"] }),
         .. host.Links.Warnings,
         .. host.Thaws.Warnings,
         .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),

@@ -23,7 +23,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
     public async Task BeforeAsync(HookedChange change, CancellationToken stop)
     {
         // Validate the "after" hooks here too, while the change can still be refused.
-        var (before, _) = (Find(Before), Find(After));
+        var (before, _) = (Find(Before, Unchanged), Find(After, Unchanged));
         foreach (var hook in before)
         {
             if (await HookProcess.RunAsync(hook, change, clock, stop) is { } why)
@@ -37,7 +37,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
     {
         try
         {
-            foreach (var hook in Find(After))
+            foreach (var hook in Find(After, opening: ""))
             {
                 if (await HookProcess.RunAsync(hook, change, clock, CancellationToken.None) is { } why)
                 {
@@ -58,7 +58,7 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         List<string> failures = [];
         try
         {
-            foreach (var hook in Find($"{folder}/health"))
+            foreach (var hook in Find($"{folder}/health", "The hooks were not run: "))
             {
                 if (await HookProcess.RunAsync(hook, argument, variables, clock, CancellationToken.None) is { } why)
                 {
@@ -68,40 +68,41 @@ sealed class HookFolder(Action<string> warn, TimeProvider clock, string folder =
         }
         catch (Refusal unfit)
         {
-            failures.Add($"The hooks were not run: {unfit.Message.Replace(Unchanged, "", StringComparison.Ordinal)}");
+            failures.Add(unfit.Message);
         }
         failures.ForEach(warn);
         return failures;
     }
 
-    IReadOnlyList<string> Find(string place)
+    /// <param name="opening">The words with which a refusal begins.</param>
+    IReadOnlyList<string> Find(string place, string opening)
     {
         if (!Directory.Exists(place))
         {
             return [];
         }
-        RefuseForeign(folder);
-        RefuseForeign(place);
+        RefuseForeign(folder, opening);
+        RefuseForeign(place, opening);
         // Skip editors' backup and swap files, which may be executable too.
         List<string> found =
         [
             .. Directory.EnumerateFiles(place).Where(file => Path.GetFileName(file) is var name && !name.StartsWith('.') && !name.EndsWith('~') && (ModeOf(file) & Executable) != 0)
                 .Order(StringComparer.Ordinal),
         ];
-        found.ForEach(RefuseForeign);
+        found.ForEach(hook => RefuseForeign(hook, opening));
         return found;
     }
 
-    void RefuseForeign(string path)
+    void RefuseForeign(string path, string opening)
     {
         if (OwnDirectory.OwnerOf(path) is var has && has != owner)
         {
-            throw Refusal.Conflict($"{Unchanged}hooks run with this program's privileges and {path} is owned by user "
+            throw Refusal.Conflict($"{opening}hooks run with this program's privileges and {path} is owned by user "
                 + $"{has}: 'chown {(owner == 0 ? "root" : owner)} {Shell.Word(path)}', or remove it.");
         }
         if ((ModeOf(path) & Writable) != 0)
         {
-            throw Refusal.Conflict($"{Unchanged}hooks run with this program's privileges and {path} is writable by "
+            throw Refusal.Conflict($"{opening}hooks run with this program's privileges and {path} is writable by "
                 + $"others: 'chmod go-w {Shell.Word(path)}', or remove it.");
         }
     }

@@ -19,7 +19,7 @@ interface IHostedPool : ITakeover
     IEnumerable<WarningReply> Warnings { get; }
 
     /// <summary>A warning for each fragmented disk that this host writes to. The SPM reports those of the whole domain instead.</summary>
-    IReadOnlyList<string> FragmentedDisks => [];
+    IReadOnlyList<WarningReply> FragmentedDisks => [];
 
     /// <summary>The domain's multipath devices; null where paths are not monitored.</summary>
     IReadOnlyList<MultipathReply>? Multipaths => null;

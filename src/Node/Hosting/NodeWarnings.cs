@@ -54,7 +54,7 @@ static class NodeWarnings
                 + "check its power, and the network between the two";
             warnings.Add(new WarningReply(Care, text) { Code = ProblemCode.Unreachable, HostId = host });
         }
-        starved.ToList().ForEach(guest => Add(ProblemCode.ExtendRefused, Bad, guest));
+        warnings.AddRange(starved);
         Add(ProblemCode.Unreachable, Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
         Add(ProblemCode.Node, Note, node.RemoteAuth?.Problem);
         warnings.AddRange(node.Volumes.Warnings.Select(warning => warning.OrCode(ProblemCode.Storage)));
@@ -71,7 +71,7 @@ static class NodeWarnings
                 Add(ProblemCode.Guest, Bad,
                     $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
                     + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'",
-                    asked.Name);
+                    asked.Name, [volume]);
             }
         }
         Add(ProblemCode.Node, Note, node.SleepWatch?.Problem);
@@ -79,7 +79,7 @@ static class NodeWarnings
         {
             Add(ProblemCode.Space, monitor.Watch.Level >= SpaceLevel.Reserve ? Bad : Care, SpaceMonitor.Warning(now, monitor.Watch));
         }
-        warnings.AddRange(node.Pool?.Warnings ?? VolumeWarnings.Ranked(node.Volumes.FragmentedDisks));
+        warnings.AddRange(node.Pool?.Warnings ?? node.Volumes.FragmentedDisks);
         if (node.Membership.Keeper?.Hosts.Snapshot()
                 .Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0 && !node.Membership.IsForgotten(host)) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))
@@ -93,13 +93,13 @@ static class NodeWarnings
                 $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' rewrites them");
         }
         warnings.AddRange(node.SpmRole?.Warnings ?? []);
-        return warnings;
+        return warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node));
 
-        void Add(string code, string level, string? text, string? guest = null)
+        void Add(string code, string level, string? text, string? guest = null, IReadOnlyList<string>? volumes = null)
         {
             if (text is not null)
             {
-                warnings.Add(new WarningReply(level, text) { Code = code, Guest = guest });
+                warnings.Add(new WarningReply(level, text) { Code = code, Guest = guest, Volumes = volumes });
             }
         }
     }

@@ -47,7 +47,7 @@ public sealed class ProblemListTests
     [MemberData(nameof(AllCodes))]
     public async Task Each_code_is_raised_and_cleared_and_has_its_entry_in_the_manual(string code)
     {
-        var warning = new WarningReply(WarningReply.Care, $"volume {TestPool.Db} has trouble") { Code = code };
+        var warning = new WarningReply(WarningReply.Care, $"volume {TestPool.Db} has trouble") { Code = code, Volumes = [TestPool.Db] };
         var (severity, name, raise, clear) = Cases.GetValueOrDefault(code)
             ?? new(Severity.Warning, "db", pool => pool[2].Warnings.Add(warning), pool => pool[2].Warnings.Clear());
         Assert.Empty((await pool.JudgeAsync(on: 3)).Problems);
@@ -155,6 +155,32 @@ public sealed class ProblemListTests
 
         Assert.Equal("on 'h2': guest 'vm' is paused because disk 'db' is out of space: no room", problem.Text);
         Assert.Equal("guest 'vm' is paused because disk 'db' is out of space: no room", problem.Warning);
+    }
+
+    [Fact]
+    public async Task The_wording_of_a_warning_does_not_change_the_verdict()
+    {
+        var refused = new WarningReply(WarningReply.Bad, "one wording") { Code = ProblemCode.ExtendRefused, Volumes = [], Cause = "full" };
+        pool[2].Warnings.AddRange([refused, Paused("vm", "in other words") with { Volumes = [TestPool.Db], Cause = "full" }]);
+        pool[3].Warnings.Add(new(WarningReply.Care, $"volume {TestPool.Db} is quoted") { Code = ProblemCode.Storage, Volumes = [] });
+
+        var problems = (await pool.JudgeAsync()).Problems;
+
+        Assert.Equal([(ProblemCode.GuestPaused, "db"), (ProblemCode.Storage, null)],
+            problems.Select(problem => (problem.Code, problem.Disks.SingleOrDefault())));
+    }
+
+    [Theory]
+    [InlineData("no watchdog: a write already queued when this host loses its lease may land late", ProblemCode.Watchdog)]
+    [InlineData("'h3' (host id 3) holds its host id, but this host cannot reach it over the network: check", ProblemCode.Unreachable)]
+    [InlineData("guest 'vm' is paused on a storage error", ProblemCode.GuestPaused)]
+    [InlineData("2 volumes on this host need space but cannot be extended: no room", ProblemCode.ExtendRefused)]
+    [InlineData("the pool is full: guests that need space will pause. Delete volumes or enlarge the pool", ProblemCode.Space)]
+    [InlineData("/dev/mapper/a: 1 of 2 paths failed (sdb)", ProblemCode.PathFailed)]
+    public async Task A_warning_without_a_code_gets_the_one_that_a_newer_node_would_send(string text, string code)
+    {
+        pool[2].Warnings.Add(new(WarningReply.Care, text));
+        Assert.Equal(code, Assert.Single((await pool.JudgeAsync()).Problems).Code);
     }
 
     [Fact]

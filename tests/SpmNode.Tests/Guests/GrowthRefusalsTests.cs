@@ -23,11 +23,14 @@ public sealed class GrowthRefusalsTests
         Assert.Equal(
             ["2 volumes on this host need space but cannot be extended: the SPM is silent for 5 s",
                 $"volume {Three} needs space but cannot be extended: it is read-only"],
-            refusals.Warnings());
+            refusals.Warnings().Select(warning => warning.Text));
+        Assert.Equal(["the SPM is silent for 5 s", "it is read-only"], refusals.Warnings().Select(warning => warning.Cause));
+        Assert.Equal([2, 1], refusals.Warnings().Select(warning => warning.Volumes!.Count));
 
         refusals.Note(Three, null);
         clock.Pass(TimeSpan.FromSeconds(29.5));
-        Assert.Equal([$"volume {Two} needs space but cannot be extended: the SPM is silent for 5 s"], refusals.Warnings());
+        Assert.Equal($"volume {Two} needs space but cannot be extended: the SPM is silent for 5 s",
+            Assert.Single(refusals.Warnings()).Text);
         clock.Pass(TimeSpan.FromSeconds(1));
         Assert.Empty(refusals.Warnings());
     }

@@ -38,7 +38,7 @@ public sealed class GuestPausesTests
     [Fact]
     public void A_guest_that_other_storage_has_paused_has_a_warning_unlike_one_that_an_operator_has_paused()
     {
-        Assert.Contains("outside this domain", GuestPauses.Warning("g", State("io-error")));
+        Assert.Contains("outside this domain", GuestPauses.Warning("g", State("io-error"))?.Text);
         Assert.Null(GuestPauses.Warning("g", State("paused")));
     }
 

@@ -61,7 +61,10 @@ sealed class VolumeGroupHost(
             $"{domain.Devices.PathOf(pv)} was enlarged, but this host still sees its old size. {DomainDevices.RescanAdvice}")),
         .. activator.Active.Where(one => one.Export.IsOutOfSpace && guests.NamesWith(one.Volume) is []).Select(one => new WarningReply(
             WarningReply.Care, $"volume {one.Volume} ran out of space, and its guest is not watched, so it may be paused. After "
-                + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")),
+                + "'spm guest watch', it resumes as soon as there is space. If it has exited, deactivate the volume")
+        {
+            Volumes = [$"{one.Volume}"],
+        }),
         .. Paths?.Warnings ?? [],
         .. Metadata?.Warnings ?? [],
         .. activator.Exporter.Mapped?.Warnings ?? [],
@@ -74,10 +77,14 @@ sealed class VolumeGroupHost(
                 + "array. Use Linux 6.4 or later, or set \"activation\": \"nbd\"")]
             : [];
 
-    public IReadOnlyList<string> FragmentedDisks =>
+    public IReadOnlyList<WarningReply> FragmentedDisks =>
     [
         .. activator.Active.Where(one => !one.ReadOnly && one.MaximumBytes > one.NominalBytes)
-            .Select(one => Fragmentation.Warning($"{one.Volume}", one.Volume, one.MaximumBytes, one.NominalBytes, one.IsFlat)),
+            .Select(one => new WarningReply(
+                WarningReply.Care, Fragmentation.Warning($"{one.Volume}", one.Volume, one.MaximumBytes, one.NominalBytes, one.IsFlat))
+            {
+                Code = ProblemCode.Volumes, Volumes = [$"{one.Volume}"],
+            }),
     ];
 
     public Task<TermStart> BeginAsync(PoolFence fence) => takeover.BeginAsync(fence);

@@ -82,7 +82,7 @@ sealed class LocalNode : INodeService
         var level = space.Watch.Level >= SpaceLevel.Reserve ? WarningReply.Bad : WarningReply.Care;
         List<WarningReply> warnings =
         [
-            .. refused.Warnings().Select(text => new WarningReply(WarningReply.Bad, text) { Code = ProblemCode.ExtendRefused }),
+            .. refused.Warnings(),
             .. guests.PauseWarnings,
             .. now.Warnings.Select(text => new WarningReply(level, text) { Code = ProblemCode.Storage }),
         ];
@@ -90,6 +90,7 @@ sealed class LocalNode : INodeService
         {
             warnings.Add(new WarningReply(level, low) { Code = ProblemCode.Space });
         }
+        warnings = warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node));
         return new StatusReply(
             $"{store.Uuid}", HostId: 0, self.Name, HostReport.Leading, Generation: null, Epoch: null, Endless, LeaderId: 0, self.Name,
             self.Url, Seqno: null, now.Space.FreeBytes, IoTimeoutSeconds: 0, WatchdogTimeoutSeconds: 0,
