@@ -68,5 +68,5 @@ public static class ProblemCode
         GuestPaused = "guest-paused", ExtendRefused = "extend-refused", GuestUnstartable = "guest-unstartable", Guest = "guest",
         Space = "space", SpaceForecast = "space-forecast", MetadataSize = "metadata-size", PathFailed = "path-failed", Storage = "storage",
         Volumes = "volumes", BackupFailed = "backup-failed", BackupOverdue = "backup-overdue", BackupMissing = "backup-missing",
-        TaskStuck = "task-stuck", Node = "node", Unchecked = "unchecked";
+        StorageReverted = "storage-reverted", TaskStuck = "task-stuck", Node = "node", Unchecked = "unchecked";
 }

@@ -39,6 +39,9 @@ interface IControlArea : IHostIds, IDisposable
 
     JournalPlace Journal { get; }
 
+    /// <summary>R57: raised when a read shows that the storage has gone back in time.</summary>
+    RevertAlarm Revert { get; }
+
     /// <summary>Whether the storage itself rejects writes from a host that has been replaced, so that no watchdog is needed.</summary>
     bool RefusesLateWrites => false;
 

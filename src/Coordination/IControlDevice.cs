@@ -38,4 +38,7 @@ public interface IControlDevice : IDisposable
     /// indefinitely.
     /// </summary>
     Task WhenAllWritesReturnedAsync();
+
+    /// <summary>R57: every later write through this object fails with an <see cref="IOException"/>. Reads still work.</summary>
+    void StopWrites();
 }

@@ -15,6 +15,42 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
     /// <exception cref="IOException">The device failed.</exception>
     public async ValueTask<JournalReading> ReadAsync(VolumeGroup? text)
     {
+        var glances = await ReadHeadersAsync();
+        var segment = ArrayPool<byte>.Shared.Rent(JournalGeometry.SegmentBytes);
+        var reading = await JournalReading.ReadAsync(
+            Geometry, glances, index => ReadSegmentAsync(index, segment.AsMemory(0, JournalGeometry.SegmentBytes)), block => TookEffect(text, block));
+        // Deliberately not in a finally block: after a failed read, the device may still write to the buffer.
+        ArrayPool<byte>.Shared.Return(segment);
+        return reading;
+    }
+
+    /// <summary>R57: whether the journal ends before a commit whose block is known to have been durable.</summary>
+    /// <exception cref="IOException">The device failed.</exception>
+    public async ValueTask<bool> EndsBeforeAsync(MetadataVersion known)
+    {
+        var headers = (await ReadHeadersAsync()).Select(segment => segment.Header).OfType<SegmentHeader>().ToList();
+        var endsEarlier = !headers.Exists(header => header.Epoch >= known.Epoch);
+        var segment = new byte[JournalGeometry.SegmentBytes];
+        foreach (var header in headers.Where(header => header.Epoch >= known.Epoch).OrderByDescending(header => header.Sequence))
+        {
+            var log = JournalLog.Read((await ReadSegmentAsync(header.Index, segment)).Span, header, Geometry.SectorSize);
+            foreach (var block in log.Blocks.Where(block => block.Commit is not null))
+            {
+                // A commit writes its block before it checks the headers, so a newer last block may have been written after a revert.
+                var version = VersionOf(block);
+                if (version == known || (version > known && block != log.Unsettled))
+                {
+                    return false;
+                }
+                endsEarlier |= version < known;
+            }
+        }
+        // Without any commit of the epoch in sight, the ring may just have wrapped.
+        return endsEarlier;
+    }
+
+    async ValueTask<ImmutableArray<SegmentSummary>> ReadHeadersAsync()
+    {
         var glances = ImmutableArray.CreateBuilder<SegmentSummary>(Geometry.Segments);
         for (var index = 0; index < Geometry.Segments; index++)
         {
@@ -23,12 +59,7 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
             var error = SegmentHeader.TryParse(sector, Pool, index, out var header);
             glances.Add(new SegmentSummary(index, header, error));
         }
-        var segment = ArrayPool<byte>.Shared.Rent(JournalGeometry.SegmentBytes);
-        var reading = await JournalReading.ReadAsync(
-            Geometry, glances.MoveToImmutable(), index => ReadSegmentAsync(index, segment.AsMemory(0, JournalGeometry.SegmentBytes)), block => TookEffect(text, block));
-        // Deliberately not in a finally block: after a failed read, the device may still write to the buffer.
-        ArrayPool<byte>.Shared.Return(segment);
-        return reading;
+        return glances.MoveToImmutable();
     }
 
     async ValueTask<ReadOnlyMemory<byte>> ReadSegmentAsync(int index, Memory<byte> bytes)
@@ -44,7 +75,9 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
     /// </remarks>
     static bool TookEffect(VolumeGroup? text, JournalBlock block)
     {
-        var version = new MetadataVersion(block.Position.Epoch, block.Commit!.Value.Seqno);
+        var version = VersionOf(block);
         return text is not null && (text.Version > version || (text.Version == version && text.HasTripwire));
     }
+
+    static MetadataVersion VersionOf(JournalBlock block) => new(block.Position.Epoch, block.Commit!.Value.Seqno);
 }

@@ -31,5 +31,5 @@ public sealed class LeaseDeadline(TimeProvider bootClock, TimeSpan expiry)
     internal void Renew(TimeSpan issuedAt) => Volatile.Write(ref expiresAtTicks, (issuedAt + expiry).Ticks);
 
     /// <summary>Forbids further writes, because the host id was released or lost.</summary>
-    internal void Close() => Volatile.Write(ref expiresAtTicks, Closed);
+    public void Close() => Volatile.Write(ref expiresAtTicks, Closed);
 }

@@ -87,6 +87,8 @@ class ControlDevice : IControlDevice
     public Task WhenAllWritesReturnedAsync() =>
         Task.WhenAll(device.WhenWritesReturnedAsync(), asideDevice?.WhenWritesReturnedAsync() ?? Task.CompletedTask);
 
+    public void StopWrites() => device.AreWritesStopped = () => true;
+
     public void Dispose()
     {
         device.Dispose();

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Rings;
 using OvirtSpm.VolumeOps.Devices;
 
@@ -219,6 +220,12 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     {
         var ring = RingLimiter is not null && RingRequest.Supports(verb) ? Ring.Current : null;
         var request = new DeviceRequest(verb, offsetBytes, lengthBytes, buffer, bufferOffset, inline || ring is not null) { Copy = copy };
+        if (request.Changes && device.AreWritesStopped())
+        {
+            request.Buffer?.Release();
+            return Task.FromException(RevertAlarm.StoppedWrite(Name));
+        }
+
         lock (guard)
         {
             if (closed)

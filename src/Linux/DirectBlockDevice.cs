@@ -50,6 +50,9 @@ public sealed class DirectBlockDevice : IDisposable
 
     internal DeviceGeometry Geometry { get; private set; }
 
+    /// <summary>R57: while this returns true, the lanes fail every write without issuing it.</summary>
+    internal Func<bool> AreWritesStopped { get; set; } = () => false;
+
     /// <summary>Updates <see cref="SizeBytes"/> if the device has grown.</summary>
     /// <exception cref="IOException">The kernel did not report the device's size.</exception>
     public async Task RefreshSizeAsync()
@@ -88,7 +91,10 @@ public sealed class DirectBlockDevice : IDisposable
         handle.DangerousAddRef(ref held);
         try
         {
-            return new DirectBlockDevice(DeviceOpening.OpenHandle($"/proc/self/fd/{handle.Descriptor}", ReadOnly), Path, Geometry, ReadOnly);
+            return new DirectBlockDevice(DeviceOpening.OpenHandle($"/proc/self/fd/{handle.Descriptor}", ReadOnly), Path, Geometry, ReadOnly)
+            {
+                AreWritesStopped = () => AreWritesStopped(),
+            };
         }
         finally
         {

@@ -22,7 +22,7 @@ internal sealed unsafe class VolumeFile : IOpenFile
     public IDataDevice Data { get; }
 
     /// <exception cref="IOException">The path is not a regular file, or cannot be opened.</exception>
-    public static VolumeFile Open(string path, bool readOnly, int sectorSize, long mostBytes)
+    public static VolumeFile Open(string path, bool readOnly, int sectorSize, long mostBytes, Func<bool>? areWritesStopped = null)
     {
         DeviceHandle? handle = null;
         try
@@ -40,7 +40,10 @@ internal sealed unsafe class VolumeFile : IOpenFile
             }
             var bytes = (Math.Max((long)status.Size, mostBytes) + sectorSize - 1) / sectorSize * sectorSize;
             return new VolumeFile(handle, new DirectBlockDevice(
-                handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly));
+                handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly)
+            {
+                AreWritesStopped = areWritesStopped ?? (() => false),
+            });
         }
         catch (DeviceRefusedException refused)
         {

@@ -13,7 +13,7 @@ sealed class MemoryLun : ILun
     readonly Disk disk;
     readonly object opening = new();
     readonly int sector;
-    volatile bool dead;
+    volatile bool dead, areWritesStopped;
     int writes;
 
     public MemoryLun(long sizeBytes = 10L << 30, int sector = 512) : this(new Disk(sizeBytes), sector)
@@ -120,12 +120,21 @@ sealed class MemoryLun : ILun
 
     public void Poke(long offset, ReadOnlySpan<byte> bytes) => disk.Write(offset, bytes);
 
+    /// <summary>The array puts the contents of an earlier <see cref="Copy"/> back.</summary>
+    public void RevertTo(MemoryLun snapshot) => disk.RevertTo(snapshot.disk);
+
+    public void StopWrites() => areWritesStopped = true;
+
     public void Dispose()
     {
     }
 
     async ValueTask ChangeAsync(string lane, long offset, long length, Action change)
     {
+        if (areWritesStopped)
+        {
+            throw Coordination.RevertAlarm.StoppedWrite(Path);
+        }
         if (BeforeWrite is { } hook)
         {
             await hook(lane, offset);
@@ -219,6 +228,14 @@ sealed class MemoryLun : ILun
             lock (Locks)
             {
                 return new Disk(otherSize ?? sizeBytes) { pages = new(pages) };
+            }
+        }
+
+        public void RevertTo(Disk snapshot)
+        {
+            lock (Locks)
+            {
+                pages = new(snapshot.pages);
             }
         }
 

@@ -67,6 +67,8 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
     public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
         new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
 
+    public void StopWrites() => inner.StopWrites();
+
     public void Dispose() => inner.Dispose();
 
     async Task<T> Look<T>(Func<Task<T>> look)

@@ -51,6 +51,20 @@ internal sealed class SparseBytes(long sizeBytes, SparseBytes? template = null)
         }
     }
 
+    /// <returns>An action that puts the present contents back, as an array does with a snapshot.</returns>
+    public Action Snapshot()
+    {
+        var kept = pages.ToDictionary(page => page.Key, page => (byte[])page.Value.Clone());
+        return () =>
+        {
+            pages.Clear();
+            foreach (var (page, bytes) in kept)
+            {
+                pages.Add(page, (byte[])bytes.Clone());
+            }
+        };
+    }
+
     private byte[]? Find(long page) => pages.TryGetValue(page, out var bytes) ? bytes : template?.Find(page);
 
     public void Fill(long offset, long length, byte value)

@@ -10,6 +10,7 @@ static class NodeProblems
     /// <remarks>A warning of the level <see cref="WarningReply.Bad"/> becomes a critical problem.</remarks>
     static readonly Dictionary<string, (string Title, string Command)> kinds = new()
     {
+        [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
         [ProblemCode.GuestUnstartable] = ("a guest could not start on every host", "spm guest list --all"),

@@ -3,11 +3,19 @@ namespace OvirtSpm.Api.Health;
 /// <summary>The one judgement of a pool's health. It depends only on its argument.</summary>
 static class ProblemList
 {
-    public static HealthReply Of(PoolState pool) => HealthReply.Of(
+    public static HealthReply Of(PoolState pool)
+    {
+        var problems = AllOf(pool);
+        // R57: the missing SPM, host ids and volumes are then only its consequences, and their remedies would mislead.
+        var reverts = problems.FindAll(problem => problem.Code == ProblemCode.StorageReverted);
+        return HealthReply.Of(reverts is [] ? problems : reverts);
+    }
+
+    static List<ProblemReply> AllOf(PoolState pool) =>
     [
         .. SpmProblems.Of(pool), .. NodeProblems.Of(pool), .. HostProblems.Of(pool), .. BackupProblems.Of(pool), .. StuckTasks(pool),
         .. Forecast(pool), .. Unread(pool),
-    ]);
+    ];
 
     /// <summary>Whether the verdict depends on the volumes. That of a healthy pool without automatic backups does not.</summary>
     public static bool NeedsDisks(PoolState pool)

@@ -20,4 +20,7 @@ public enum LeaseLostReason
 
     /// <summary>The lockspace has moved (R23). This is detected from the volume group metadata, not by <see cref="LeaseKeeper"/>.</summary>
     Moved,
+
+    /// <summary>The storage has gone back in time (R57). This is not detected by <see cref="LeaseKeeper"/> either.</summary>
+    Reverted,
 }

@@ -105,6 +105,9 @@ static unsafe partial class LibvirtCalls
     public static partial int virDomainSetBlockThreshold(nint domain, string disk, ulong threshold, uint flags);
 
     [LibraryImport(Library)]
+    public static partial int virDomainSuspend(nint domain);
+
+    [LibraryImport(Library)]
     public static partial int virDomainResume(nint domain);
 
     [LibraryImport(Library)]

@@ -126,6 +126,8 @@ sealed unsafe class LibvirtDomain : SafeHandle
     public void SetThreshold(string image, long bytes) =>
         Check(virDomainSetBlockThreshold(handle, image, (ulong)bytes, 0), "domblkthreshold");
 
+    public void Suspend() => Check(virDomainSuspend(handle), "suspend");
+
     public void Resume() => Check(virDomainResume(handle), "resume");
 
     public void Destroy() => Check(virDomainDestroy(handle), "destroy");

@@ -42,6 +42,8 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
         domain.SetThreshold(node, offsetBytes);
     }, stop);
 
+    public Task PauseAsync(CancellationToken stop) => DoAsync(domain.Suspend, stop);
+
     public Task ResumeAsync(CancellationToken stop) => DoAsync(domain.Resume, stop);
 
     public Task KillAsync(CancellationToken stop) => DoAsync(domain.Destroy, stop);

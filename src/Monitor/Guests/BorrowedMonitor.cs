@@ -64,6 +64,12 @@ public sealed class BorrowedMonitor(IQmpTransport transport, TimeProvider clock)
     /// </summary>
     public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => Task.CompletedTask;
 
+    public Task PauseAsync(CancellationToken stop) => WithSessionAsync(async qemu =>
+    {
+        await qemu.PauseAsync(default);
+        return true;
+    }, stop);
+
     public async Task ResumeAsync(CancellationToken stop)
     {
         if (await IfPausedByErrorAsync(qemu => qemu.ResumeAsync(default), stop))

@@ -23,6 +23,8 @@ public interface IGuestSession
 
     Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop);
 
+    Task PauseAsync(CancellationToken stop);
+
     Task ResumeAsync(CancellationToken stop);
 
     Task KillAsync(CancellationToken stop);

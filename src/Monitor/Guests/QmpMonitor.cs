@@ -81,6 +81,8 @@ internal sealed class QmpMonitor(string name, QmpConnection connection) : IGuest
                 json.WriteNumber("write-threshold", offsetBytes);
             }, stop);
 
+        public async Task PauseAsync(CancellationToken stop) => await qmp.ExecuteAsync("stop", null, stop);
+
         public async Task ResumeAsync(CancellationToken stop) => await qmp.ExecuteAsync("cont", null, stop);
 
         public async Task KillAsync(CancellationToken stop) => await qmp.ExecuteAsync("quit", null, stop);

@@ -70,6 +70,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>R50: detects that this node runs on a clone of the storage; null in the simulation.</summary>
     public CloneGuard? Clones { get; init; }
 
+    /// <summary>R57: remembers a revert of the storage across a restart; null in the simulation.</summary>
+    public RevertRecord? RevertRecord { get; init; }
+
+    public RevertHalt Halt => field ??= new RevertHalt(ControlArea, volumes, guests, RevertRecord, clock, log);
+
     /// <summary>Checks that other hosts can use this node's address; null if it has none.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
@@ -128,12 +133,20 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     public async Task RunAsync(Action joined, CancellationToken stop)
     {
         using var stopping = stop.Register(() => restartingSince = clock.GetTimestamp());
+        using var running = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        if (RevertRecord?.Read() is { } evidence)
+        {
+            ControlArea.Revert.Raise(evidence);
+        }
+        var halting = Halt.RunAsync(running.Token).NoteDefects("the halt after a revert");
         try
         {
             await RunToEndAsync(joined, stop);
         }
         finally
         {
+            running.Cancel();
+            await halting;
             // This is needed even if the node stops before it has acquired its host id.
             await volumes.HangUpAsync();
         }
@@ -158,7 +171,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; "
                 + $"resets this machine within {membership.ControlArea.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
         await membership.RefreshRecordsAsync();
-        await volumes.RestoreAsync();
+        await (ControlArea.Revert.IsRaised ? Task.CompletedTask : volumes.RestoreAsync());
         guests.Restore();
         HasGuests = true;
         var first = true;
@@ -168,6 +181,13 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         while (!stop.IsCancellationRequested)
         {
             await moves.RefuseMovedAsync();
+            if (ControlArea.Revert.IsRaised)
+            {
+                // R57: the node stays only to report the problem, and to keep its guests paused.
+                restartingSince = null;
+                await PauseAsync(RejoinPause, stop);
+                continue;
+            }
             // R11: check before joining, too. A host that was confirmed dead may never regain its host id, and must stop serving its
             // volumes.
             await volumes.DropUnmarkedAsync();
@@ -291,6 +311,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         var clearing = TendAsync(serving.Token).NoteDefects("periodic maintenance");
         await role.RunAsync(lost, stop);
         serving.Cancel();
+        if (ControlArea.Revert.IsRaised)
+        {
+            await lost;
+            return;
+        }
         if (lost.IsCompleted)
         {
             log.Error($"host id {membership.Identity.HostId} is lost: {(await lost).Text}. Active volumes keep working; "

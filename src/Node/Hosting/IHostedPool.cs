@@ -50,6 +50,10 @@ interface IHostedPool : ITakeover
     /// </summary>
     Task CloseAsync();
 
+    /// <summary>R57: takes the volumes away from their guests, where the kind of storage allows that. It may be repeated.</summary>
+    /// <exception cref="IOException">A volume could not be taken away.</exception>
+    Task AbandonAsync();
+
     /// <summary>Closes any remaining exports. Called last, when the node process is about to exit.</summary>
     Task HangUpAsync();
 

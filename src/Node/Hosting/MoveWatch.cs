@@ -1,6 +1,6 @@
 namespace OvirtSpm.Node.Hosting;
 
-/// <summary>R23: stops a node's renewals when the special volumes are moved, for example by pvmove.</summary>
+/// <summary>R23: stops a node's renewals when the special volumes are moved, as by pvmove, or reverted (R57).</summary>
 /// <remarks>
 /// The process uses the locations that it found at startup. After a move, those extents can be allocated to any volume, so a renewal could
 /// overwrite guest data. The node would also miss the writes of other hosts, such as the clearing of its map entries. It must therefore
@@ -11,12 +11,14 @@ namespace OvirtSpm.Node.Hosting;
 /// </param>
 sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading)
 {
+    readonly RevertAlarm revert = membership.ControlArea.Revert;
     string? moved;
 
     /// <exception cref="Refusal">The special volumes have moved.</exception>
     public async Task RefuseMovedAsync()
     {
-        if ((moved ??= await CheckAsync()) is not null)
+        // The check also detects a revert, after which the node has to keep running.
+        if (!revert.IsRaised && (moved ??= await CheckAsync()) is not null && !revert.IsRaised)
         {
             throw Refusal.Damaged(
                 $"{membership.ControlArea.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
@@ -32,7 +34,14 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
             var check = isLeading() ? Task.FromResult<string?>(null) : CheckAsync();
-            if (await Task.WhenAny(ended, check) == ended)
+            var first = await Task.WhenAny(ended, check, revert.Raised);
+            if (revert.IsRaised)
+            {
+                keeper.Deadline.Close();
+                renewing.Cancel();
+                return new LeaseLost(LeaseLostReason.Reverted, "the storage has been reverted");
+            }
+            if (first == ended)
             {
                 return await ended;
             }
@@ -41,7 +50,7 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
                 renewing.Cancel();
                 return new LeaseLost(LeaseLostReason.Moved, moved);
             }
-            await Task.WhenAny(ended, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, renewing.Token));
+            await Task.WhenAny(ended, revert.Raised, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, renewing.Token));
             if (ended.IsCompleted || renewing.IsCancellationRequested)
             {
                 return await ended;

@@ -154,6 +154,7 @@ sealed class NodeService : INodeService
 
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
     {
+        RefuseReverted();
         Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
         return hooks.ActivateAsync(
             reference, this, IsActive, () => GuestOperations?.Recovery.ActivateAsync(reference, OnceAsync) ?? OnceAsync(),
@@ -183,6 +184,7 @@ sealed class NodeService : INodeService
 
     public async Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null)
     {
+        RefuseReverted();
         if (volumeActiveHere is not null && await node.Volumes.IsActiveHereAsync(volumeActiveHere))
         {
             return null;
@@ -214,6 +216,15 @@ sealed class NodeService : INodeService
 
     HookedPool Leading() => new(node.Pool
         ?? throw Refusal.NotLeader("this node is not the SPM, or its deadline has passed. Try again: the request then goes to the new SPM."), hooks, this);
+
+    /// <summary>R57: other refusals would tell the caller to wait for a failover.</summary>
+    void RefuseReverted()
+    {
+        if (node.Halt.Problem is { } problem)
+        {
+            throw Refusal.Conflict($"{problem}.");
+        }
+    }
 
     bool IsActive(VolumeReply volume) => node.Volumes.Active.Any(active => active.Volume == volume.Volume);
 }

@@ -14,6 +14,11 @@ static class NodeWarnings
     public static IReadOnlyList<WarningReply> Of(
         HostNode node, GrowthRefusals? refused, PoolSpace? space, IEnumerable<WarningReply> ofAttachments)
     {
+        if (node.Halt.Problem is { } reverted)
+        {
+            // The remedies of all other warnings presume a node that takes part in the pool.
+            return [new WarningReply(Bad, reverted) { Code = ProblemCode.StorageReverted }];
+        }
         var warnings = new List<WarningReply>();
         var (watchdog, starved) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
         if (watchdog.IsUnsafe)

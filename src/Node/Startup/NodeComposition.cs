@@ -59,6 +59,7 @@ static class NodeComposition
             AccessWarnings = [.. AccessWarnings(options)], StateProblem = () => StateDirectory.Problem(options.State),
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
+            RevertRecord = new RevertRecord(controlArea.Uuid, [options.State, sockets], log),
         };
         metrics.Readings = page.OncePerScrape(() => Read(node));
         page.Volumes = () => node.Pool?.SampleVolumes() ?? [];

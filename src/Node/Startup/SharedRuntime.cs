@@ -89,6 +89,8 @@ sealed class SharedRuntime : IDomainRuntime
             _ = loop.RunAsync(ending.Token);
         }
         var running = RunNodeAsync(ready, ending.Token);
+        // R57: the node will not join, and the units that are ordered after it must not wait for that.
+        _ = area.Revert.Raised.ContinueWith(_ => ready(), TaskScheduler.Default);
         var stopped = Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop);
         var cause = await Task.WhenAny(running, stopped, kind.MustRestart);
         if (cause == stopped)

@@ -27,9 +27,15 @@ sealed class FileDomain : IControlArea
         (Ids, Leases, ExternalLeases, Spm) = (Whole(ids), Whole(leases), Whole(named), Whole(spm));
         Geometry = LeaseGeometry.For(ids.SectorSize, (int)DomainLimits.AlignmentBytes);
         Timing = TimingOf(storage.Settings!);
+        Revert = new RevertAlarm(storage.Share.StopWrites);
+        Announcements = new AnnouncementWatch(this);
     }
 
     public FileStorage Storage { get; }
+
+    public RevertAlarm Revert { get; }
+
+    public AnnouncementWatch Announcements { get; }
 
     public IShare Share => Storage.Share;
 
@@ -194,10 +200,30 @@ sealed class FileDomain : IControlArea
         : throw Refusal.Unavailable($"{Path}: cannot acquire a host id because {DomainFiles.Settings} is missing: the domain was released, "
             + "or the share is no longer mounted.");
 
-    /// <summary>R23: checks that the files that this process has open are still valid.</summary>
+    /// <summary>R23, R57: checks that the files that this process has open are still valid, and have not gone back in time.</summary>
     /// <returns>The reason why they are not; null if they are.</returns>
     /// <exception cref="IOException">The server does not answer.</exception>
     public async Task<string?> DetectMoveAsync()
+    {
+        if (await FindInvalidFileAsync() is not { } why)
+        {
+            await Announcements.ReadAsync();
+            return null;
+        }
+        try
+        {
+            // Some servers revert a directory by replacing its files. A restarted node would no longer know what it has seen.
+            using var replaced = Share.OpenRecords(DomainFiles.Spm, readOnly: true, SectorSize);
+            await Announcements.ReadAsync(Whole(replaced));
+        }
+        catch (Exception gone) when (gone is IOException or Refusal or ArgumentOutOfRangeException)
+        {
+            // The file is missing or incomplete, and the reason above applies.
+        }
+        return why;
+    }
+
+    async Task<string?> FindInvalidFileAsync()
     {
         var sector = new byte[SectorSize];
         try

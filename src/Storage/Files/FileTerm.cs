@@ -96,6 +96,7 @@ sealed class FileTerm : ITerm
         using var entry = fence.Enter();
         try
         {
+            await domain.Announcements.ReadAsync(); // R57
             var settings = await FileStorage.SettingsAsync(domain.Share);
             if (settings is null)
             {
@@ -144,6 +145,7 @@ sealed class FileTerm : ITerm
             await Task.WhenAny(closing.Task, Pause.ForAsync(JournalPause, clock, CancellationToken.None));
             try
             {
+                await Domain.Announcements.ReadAsync(); // R57
                 await WriteJournalAsync();
                 Space = await Share.SpaceAsync();
                 await upkeep.RunAsync(Space, Draft);

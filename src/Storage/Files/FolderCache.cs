@@ -34,9 +34,7 @@ sealed class FolderCache(FileDomain domain)
     /// <returns>Null if the last SPM announces no changes.</returns>
     async Task<SlotChanges?> ReadChangesAsync()
     {
-        var sector = new byte[domain.SectorSize];
-        await domain.Spm.ReadAsync(SpmLayout.SlotChangesOffsetBytes, sector);
-        SlotChanges.TryParse(sector, domain.Superblock.Pool, out var changes);
+        var changes = await domain.Announcements.ReadAsync();
         if (changes is null || await domain.Share.ReadAsync(DomainFiles.Settings) is not { } text)
         {
             return null;

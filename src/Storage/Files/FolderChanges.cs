@@ -19,6 +19,8 @@ sealed class FolderChanges(FileDomain domain, ulong epoch)
         await moving.WaitAsync();
         try
         {
+            // R57: after a revert, this announcement would overwrite the evidence. The read stops the writes instead.
+            await domain.Announcements.ReadAsync();
             await WriteAsync(changes.With(SlotChanges.KeyOf(image)));
             return await domain.Share.MoveAsync(from, to);
         }
@@ -37,5 +39,6 @@ sealed class FolderChanges(FileDomain domain, ulong epoch)
         next.Format(sector);
         changes = next;
         await domain.Spm.WriteAsync(SpmLayout.SlotChangesOffsetBytes, sector);
+        domain.Announcements.Observe(next);
     }
 }

@@ -91,6 +91,9 @@ interface IShare : IDisposable
     /// </param>
     IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes);
 
+    /// <summary>R57: every later change fails with an <see cref="IOException"/>, also through the files that are open.</summary>
+    void StopWrites();
+
     const int LongestText = 64 << 10;
 }
 

@@ -99,7 +99,7 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
         }
     }
 
-    async Task<string> RunAsync(LibvirtHost host, string command)
+    public async Task<string> RunAsync(LibvirtHost host, string command)
     {
         switch (command.Split(' '))
         {
@@ -130,10 +130,13 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
         }
     }
 
+    public Task StartNodeWithoutWaitingAsync(LibvirtHost host) =>
+        host.DoAsync($"export SPM__WARMUP=false SPM__SLEEP=none SPM__DEVICES__0='{pool.Folder}/WWID*'\n"
+            + $"spm node >>{pool.Folder}/{host.Name}.log 2>&1 </dev/null & echo $! >/run/node.pid");
+
     async Task StartNodeAsync(LibvirtHost host)
     {
-        await host.DoAsync($"export SPM__WARMUP=false SPM__SLEEP=none SPM__DEVICES__0='{pool.Folder}/WWID*'\n"
-            + $"spm node >>{pool.Folder}/{host.Name}.log 2>&1 </dev/null & echo $! >/run/node.pid");
+        await StartNodeWithoutWaitingAsync(host);
         await host.JoinedAsync();
     }
 

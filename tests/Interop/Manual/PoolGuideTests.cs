@@ -91,7 +91,10 @@ public sealed class PoolGuideTests
         });
         reader.Before("virsh destroy", "virsh start db");
         reader.Before("mv /etc/spm/node.json", "rm -f WWID SNAPSHOT");
-        await reader.FollowAsync("recovery");
+        await reader.FollowAsync("recovery", "Check a domain");
+        await reader.FollowAsync("recovery", "Repair a LUN");
+        await reader.FollowAsync("recovery", "Recover a disk from the array's snapshot");
+        await reader.FollowAsync("recovery", "Recover from a lost array");
         await reader.TypeAsync("virsh shutdown db");
         await reader.DoAsync(reader.Pool.A, "spm disk export db restored.raw --format raw; cmp db.raw restored.raw");
     }

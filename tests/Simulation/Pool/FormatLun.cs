@@ -52,6 +52,8 @@ internal sealed class FormatLun(SimDisk disk) : ILun, IDataDevice
 
     public ValueTask DiscardAsync(long offsetBytes, long lengthBytes) => ValueTask.CompletedTask;
 
+    public void StopWrites() => throw new InvalidOperationException("the checkers' view of the LUN belongs to no node");
+
     public void Dispose()
     {
     }

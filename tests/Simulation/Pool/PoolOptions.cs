@@ -21,6 +21,9 @@ internal sealed record PoolOptions(
     /// <summary>R55: a scripted upload (<see cref="UploadScenario"/>) takes the place of the random faults.</summary>
     public bool HasUploads { get; init; }
 
+    /// <summary>R57: a revert or a late write (<see cref="RevertScenario"/>) takes the place of the random faults.</summary>
+    public bool HasReverts { get; init; }
+
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? EarlierRelease { get; init; }
 

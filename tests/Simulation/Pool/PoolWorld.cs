@@ -59,6 +59,9 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>Nothing resets a host that hangs: its queued header may land over a later one. Then one copy is harmed, for one scrub.</summary>
     public bool LateWritesMayLand { get; set; }
 
+    /// <summary>C17: the array has put a snapshot back.</summary>
+    public bool IsReverted { get; set; }
+
     /// <summary>Where the leader record of the SPM lease lies on the LUN.</summary>
     public long SpmLeaseOffset => Places.SpmLease;
 
@@ -125,7 +128,7 @@ internal sealed class PoolWorld : SimWorld
 
     protected override string Replay =>
         $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
-        + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")} --trace";
+        + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")}{(Options.HasReverts ? " --reverts" : "")} --trace";
 
     /// <summary>A rate of things that happen once in so long in a world with T = 1 s: slower where T is longer, but not as much.</summary>
     public int Pace(int once) => once * (5 + (2 * Options.IoTimeoutSeconds)) / 7;
@@ -170,6 +173,11 @@ internal sealed class PoolWorld : SimWorld
                 }
 
                 other = other?.LeadingTerm is null ? host : other;
+            }
+
+            if (!IsReverted && host.Domain is { Revert.IsRaised: true })
+            {
+                Fail($"C17, R57: host {host.Id} has stopped for a revert that has not happened");
             }
 
             if (host.Path.Violation is { } violation)

@@ -11,6 +11,7 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
     private readonly SimBlockDevice whole = new(path, process, 0, path.Disk.Bytes.Length);
     private readonly OutstandingIo control = new();
     private readonly OutstandingIo data = new();
+    private bool areWritesStopped;
 
     public string Path => "lun";
 
@@ -22,12 +23,12 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
 
     public bool ZeroIsFast => false;
 
-    public IPvArea Metadata => new CountedArea(whole, control);
+    public IPvArea Metadata => new CountedArea(this, whole, control);
 
     public IDataDevice Data => this;
 
     public ILeaseArea Window(long offsetBytes, long lengthBytes) =>
-        new CountedArea(new SimBlockDevice(path, process, offsetBytes, lengthBytes), control);
+        new CountedArea(this, new SimBlockDevice(path, process, offsetBytes, lengthBytes), control);
 
     /// <summary>Told when a lock was refused: an earlier life of the machine has I/O in the kernel.</summary>
     public Action? Refused { get; init; }
@@ -54,7 +55,7 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => whole.ReadAsync(offsetBytes, buffer);
 
-    public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> bytes) => data.Count(whole.WriteAsync(offsetBytes, bytes));
+    public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> bytes) => data.Count(Write(whole, offsetBytes, bytes));
 
     public ValueTask WriteDurableAsync(long offsetBytes, ReadOnlyMemory<byte> bytes) => WriteAsync(offsetBytes, bytes);
 
@@ -72,11 +73,16 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
         return ValueTask.CompletedTask;
     }
 
+    public void StopWrites() => areWritesStopped = true;
+
     public void Dispose()
     {
     }
 
-    private sealed class CountedArea(SimBlockDevice device, OutstandingIo writes) : ILeaseArea, IPvArea
+    private ValueTask Write(SimBlockDevice device, long offsetBytes, ReadOnlyMemory<byte> bytes) =>
+        areWritesStopped ? ValueTask.FromException(Coordination.RevertAlarm.StoppedWrite(Path)) : device.WriteAsync(offsetBytes, bytes);
+
+    private sealed class CountedArea(SimLun lun, SimBlockDevice device, OutstandingIo writes) : ILeaseArea, IPvArea
     {
         public int SectorSize => device.SectorSize;
 
@@ -86,7 +92,7 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
 
         public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => device.ReadAsync(offsetBytes, buffer);
 
-        public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => writes.Count(device.WriteAsync(offsetBytes, data));
+        public ValueTask WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data) => writes.Count(lun.Write(device, offsetBytes, data));
 
         public ValueTask FlushAsync() => device.FlushAsync();
     }

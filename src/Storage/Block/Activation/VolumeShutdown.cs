@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Stops serving volumes that guests may still use: when the node stops, or after this host was declared dead.</summary>
+/// <summary>Stops serving volumes that guests may still use: when the node stops, this host was declared dead, or after a revert.</summary>
 sealed class VolumeShutdown(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeDeactivator deactivator, ILogger log)
 {
@@ -94,13 +94,26 @@ sealed class VolumeShutdown(
         }
     }
 
-    async Task<bool> DropAsync(List<ActiveVolume> unmarked)
+    /// <summary>R57: stops serving every volume, also those that the kernel maps. Nothing is written to the LUN.</summary>
+    public async Task DropAllAsync()
+    {
+        await active.Changing.WaitAsync();
+        try
+        {
+            await DropAsync([.. active.All], "is on storage that has been reverted");
+        }
+        finally
+        {
+            active.Changing.Release();
+        }
+    }
+
+    async Task<bool> DropAsync(
+        List<ActiveVolume> unmarked, string why = "is no longer marked active here, because this host was confirmed dead or fenced")
     {
         foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
         {
-            log.Error(
-                $"volume {there.Volume} is no longer marked active here, because this host was confirmed dead or fenced; "
-                + "it is no longer served");
+            log.Error($"volume {there.Volume} {why}; it is no longer served");
         }
         // Cut off every export before awaiting anything: until then, each could write to reallocated extents. The guests get an error at
         // once instead of waiting to reconnect.

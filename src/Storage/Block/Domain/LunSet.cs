@@ -23,7 +23,7 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     volatile ImmutableDictionary<LvmUuid, ILun> others = ImmutableDictionary<LvmUuid, ILun>.Empty;
     Task scanning = Task.CompletedTask;
     long scanningSince;
-    bool closed;
+    bool closed, areWritesStopped;
     VolumeGroup? newest;
 
     public string Path => first.Path;
@@ -88,6 +88,18 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
     public Task WhenControlWritesReturnedAsync() => Task.WhenAll(others.Values.Prepend(first).Select(lun => lun.WhenControlWritesReturnedAsync()));
 
     public Task WhenAllWritesReturnedAsync() => Task.WhenAll(others.Values.Prepend(first).Select(lun => lun.WhenAllWritesReturnedAsync()));
+
+    public void StopWrites()
+    {
+        lock (guard)
+        {
+            areWritesStopped = true;
+            foreach (var lun in others.Values.Prepend(first))
+            {
+                lun.StopWrites();
+            }
+        }
+    }
 
     public Task RefreshSizeAsync()
     {
@@ -179,6 +191,10 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
                         $"{device.Path}: earlier writes by this host are still in flight, or another process uses this host id there");
                 }
                 taken.Add((offset, length));
+            }
+            if (areWritesStopped)
+            {
+                device.StopWrites();
             }
             others = others.SetItem(pv, device);
             missing.TryRemove(pv, out _);

@@ -13,7 +13,9 @@ sealed class PoolDomain : StorageDomain, IControlArea
     PoolDomain(ILun lun, VolumeGroup group, DomainMetadata description, PoolTags tags) : base(lun, group, description, tags)
     {
         Seen = new SeenMetadata(group);
-        reads = new SharedMetadataRead(lun, Seen);
+        Revert = new RevertAlarm(lun.StopWrites);
+        RevertCheck = new RevertCheck(this);
+        reads = new SharedMetadataRead(lun, Seen, RevertCheck);
         SlotCache = new SlotCache(this);
         Spm = Window(SpecialVolumes.Spm);
         SpmOffset = OffsetOf(SpecialVolumes.Spm);
@@ -118,6 +120,10 @@ sealed class PoolDomain : StorageDomain, IControlArea
 
     /// <summary>What this process has seen of the metadata.</summary>
     public SeenMetadata Seen { get; }
+
+    public RevertAlarm Revert { get; }
+
+    public RevertCheck RevertCheck { get; }
 
     public SlotCache SlotCache { get; }
 

@@ -6,6 +6,7 @@ sealed class SeenMetadata(VolumeGroup first)
     readonly Lock gate = new();
     MetadataVersion newest = first.Version;
     VolumeGroup? ours = first.HasTripwire ? first : null;
+    MetadataVersion journaled = first.HasTripwire ? first.Version : default;
     ulong wholeEpoch;
 
     /// <summary>R5: metadata older than this version is rejected.</summary>
@@ -16,6 +17,18 @@ sealed class SeenMetadata(VolumeGroup first)
             lock (gate)
             {
                 return newest;
+            }
+        }
+    }
+
+    /// <summary>R57: the newest commit of ovirt-spm that any read has shown. The journal had it before a header named it.</summary>
+    public MetadataVersion Journaled
+    {
+        get
+        {
+            lock (gate)
+            {
+                return journaled;
             }
         }
     }
@@ -33,8 +46,18 @@ sealed class SeenMetadata(VolumeGroup first)
         }
     }
 
+    /// <summary>Unlike <see cref="Observe"/>, this also takes a commit that has reached only one header.</summary>
+    public void NoteJournaled(VolumeGroup group)
+    {
+        lock (gate)
+        {
+            journaled = group.HasTripwire && group.Version > journaled ? group.Version : journaled;
+        }
+    }
+
     public void Observe(VolumeGroup group)
     {
+        NoteJournaled(group);
         lock (gate)
         {
             newest = group.Version > newest ? group.Version : newest;

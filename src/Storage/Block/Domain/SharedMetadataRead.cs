@@ -1,7 +1,7 @@
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>R56: reads a domain's metadata for all callers in this process, one read at a time. Any thread may call it.</summary>
-sealed class SharedMetadataRead(ILun lun, SeenMetadata seen)
+sealed class SharedMetadataRead(ILun lun, SeenMetadata seen, RevertCheck? reverts = null)
 {
     readonly SemaphoreSlim gate = new(1);
     long readsStarted;
@@ -38,6 +38,12 @@ sealed class SharedMetadataRead(ILun lun, SeenMetadata seen)
         {
             return last;
         }
-        return await MetadataReader.ReadAsync([lun.Metadata], seen.Newest, othersElsewhere: true, verifiesAll: false, last?.Group);
+        var expected = seen.Journaled;
+        var read = await MetadataReader.ReadAsync([lun.Metadata], seen.Newest, othersElsewhere: true, verifiesAll: false, last?.Group);
+        if (reverts is not null)
+        {
+            await reverts.ExamineAsync(read, expected);
+        }
+        return read;
     }
 }

@@ -27,8 +27,14 @@ sealed class RenewalFile(string directory, PoolDomain domain, int hostId, Guid b
         return (stored.OwnerGeneration, storedTime).CompareTo((generation, timestamp)) < 0;
     }
 
+    public void Remove() => File.Delete(path);
+
     public void Write(LeaderRecord renewal)
     {
+        if (domain.Revert.IsRaised)
+        {
+            return;
+        }
         try
         {
             // Every record has the same length, so overwriting one needs no free space.

@@ -126,6 +126,13 @@ sealed class VolumeGroupHost(
 
     public Task CloseAsync() => activator.Shutdown.CloseAsync();
 
+    public Task AbandonAsync()
+    {
+        // The node's record of the revert takes its place, and the operator has to remove only one file.
+        Metadata?.Devices?.Renewals?.Remove();
+        return activator.Shutdown.DropAllAsync();
+    }
+
     public Task HangUpAsync() => activator.Shutdown.HangUpAsync();
 
     public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();

@@ -39,6 +39,8 @@ sealed class PatchedLun(ILun device) : ILun
 
     public Task WhenAllWritesReturnedAsync() => Task.CompletedTask;
 
+    public void StopWrites() => device.StopWrites();
+
     public void Dispose()
     {
     }

@@ -19,6 +19,9 @@ sealed class PoolWorker(
     /// <summary>R27: the minimum interval at which scrubs reread the lease. Commits make their own check (R25, R34).</summary>
     public TimeSpan ConfirmInterval { get; init; } = ScrubInterval;
 
+    /// <summary>R57: null for a group that belongs to no domain.</summary>
+    public RevertCheck? Reverts { get; init; }
+
     /// <summary>Limits the batch size, so that a flood of requests does not delay the earliest ones.</summary>
     const int MaxRequestsPerCommit = 1024;
 
@@ -199,6 +202,11 @@ sealed class PoolWorker(
     /// <returns>False when the term is over.</returns>
     async Task<bool> SettleAsync(string found)
     {
+        if (await WhyNotRepairedAsync() is { } why)
+        {
+            fence.Close(why);
+            return false;
+        }
         if (fence.IsOpen)
         {
             // R35: an open term must not repair, because a successor avoids only the positions of this term's ordinary texts.
@@ -224,6 +232,19 @@ sealed class PoolWorker(
             ? $"the metadata on the LUN has epoch {epoch}: another host is SPM"
             : $"another program wrote the metadata: {found}; {settled}");
         return false;
+    }
+
+    /// <summary>R57: the text in memory would repeat every later allocation and deletion on the older data.</summary>
+    async Task<string?> WhyNotRepairedAsync()
+    {
+        try
+        {
+            return Reverts is not null && await Reverts.RunAsync() ? "the storage has been reverted" : null;
+        }
+        catch (IOException failed)
+        {
+            return $"the changed metadata could not be examined: {failed.Message}";
+        }
     }
 
     /// <returns>False when the request was answered with a failure.</returns>

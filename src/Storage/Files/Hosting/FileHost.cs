@@ -66,6 +66,8 @@ sealed class FileHost(
 
     public Task CloseAsync() => Task.CompletedTask;
 
+    public Task AbandonAsync() => Task.CompletedTask;
+
     public Task HangUpAsync() => Task.CompletedTask;
 
     public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();

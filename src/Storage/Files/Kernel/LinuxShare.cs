@@ -31,6 +31,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     IDisposable? ovirtLock;
 
     bool? canPunchHoles;
+    volatile bool areWritesStopped;
 
     public string Path { get; } = System.IO.Path.GetFullPath(path);
 
@@ -102,7 +103,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task<bool> AllocateAsync(string path, IReadOnlyList<Region> ranges) => threads.RunAsync(() =>
+    public Task<bool> AllocateAsync(string path, IReadOnlyList<Region> ranges) => UnlessStoppedAsync(() =>
     {
         using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_RDWR | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
         return ranges.All(range => Libc.fallocate((int)file.DangerousGetHandle(), 0, range.OffsetBytes, range.SizeBytes) == 0)
@@ -136,7 +137,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     });
 
     /// <summary>Passes the path of a descriptor, so that replacing the file with a symbolic link cannot redirect the change.</summary>
-    Task<bool> WithFileAsync(string path, Func<string, FileStatus, bool> change) => threads.RunAsync(() =>
+    Task<bool> WithFileAsync(string path, Func<string, FileStatus, bool> change) => UnlessStoppedAsync(() =>
     {
         using var file = new SafeFileHandle(Libc.open(At(path), Libc.O_PATH | Libc.O_NOFOLLOW | Libc.O_CLOEXEC, 0), ownsHandle: true);
         FileStatus status;
@@ -158,7 +159,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task<MoveOutcome> MoveAsync(string from, string to) => threads.RunAsync(() =>
+    public Task<MoveOutcome> MoveAsync(string from, string to) => UnlessStoppedAsync(() =>
     {
         if (StatusOf(At(from)) is { } status && (status.Mode & Libc.S_IFMT) == Libc.S_IFDIR)
         {
@@ -173,11 +174,11 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return MoveOutcome.Done;
     });
 
-    public Task<MoveOutcome> LinkAsync(string from, string to) => threads.RunAsync(() =>
+    public Task<MoveOutcome> LinkAsync(string from, string to) => UnlessStoppedAsync(() =>
         Libc.link(At(from), At(to)) == 0 ? MoveOutcome.Done : OutcomeOf(Marshal.GetLastPInvokeError(),
             $"{At(to)} cannot be created as a hard link to {At(from)}"));
 
-    public Task AdoptAsync(string outside, string to) => threads.RunAsync(() =>
+    public Task AdoptAsync(string outside, string to) => UnlessStoppedAsync(() =>
     {
         var errno = new AllowedPaths(allowed).Link(outside, At(to));
         return errno switch
@@ -189,7 +190,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         };
     });
 
-    public Task OwnAsync(string path) => threads.RunAsync(() =>
+    public Task OwnAsync(string path) => UnlessStoppedAsync(() =>
     {
         // Both calls fail where they do not apply: without an ACL, or for a node that is not root and so has to own the file already.
         _ = Libc.lremovexattr(At(path), "system.posix_acl_access");
@@ -209,7 +210,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return true;
     });
 
-    public Task RemoveAsync(string path) => threads.RunAsync(() =>
+    public Task RemoveAsync(string path) => UnlessStoppedAsync(() =>
     {
         for (var tries = 0; ; tries++)
         {
@@ -265,11 +266,15 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         {
             ovirtLock ??= OvirtLocalLock.Share(Path);
         }
-        return new ControlDevice(ControlDevice.OpenDevice(At(path), readOnly, sectorSize));
+        var device = ControlDevice.OpenDevice(At(path), readOnly, sectorSize);
+        device.AreWritesStopped = () => areWritesStopped;
+        return new ControlDevice(device);
     }
 
     public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
-        VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes);
+        VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes, () => areWritesStopped);
+
+    public void StopWrites() => areWritesStopped = true;
 
     public void Dispose()
     {
@@ -279,7 +284,10 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     string At(string path) => path.Length == 0 ? Path : $"{Path}/{path}";
 
-    Task<T> ChangeAsync<T>(string path, string what, Func<T> change) => threads.RunAsync(() =>
+    Task<T> UnlessStoppedAsync<T>(Func<T> change) =>
+        threads.RunAsync(() => areWritesStopped ? throw RevertAlarm.StoppedWrite(Path) : change());
+
+    Task<T> ChangeAsync<T>(string path, string what, Func<T> change) => UnlessStoppedAsync(() =>
     {
         try
         {

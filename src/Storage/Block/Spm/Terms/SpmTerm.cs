@@ -52,8 +52,13 @@ sealed class SpmTerm : ITerm
         {
             await (terms?.AnnounceAsync(fence) ?? Task.CompletedTask);
             var (place, notes) = (domain.Journal, new List<string>());
+            var expected = domain.Seen.Journaled;
             var opened = await domain.Lun.OpenStoreAsync(clock, host);
             var read = opened is OpenOutcome.Opened { Read: var good } ? good : ((OpenOutcome.Refused)opened).Read;
+            if (await domain.RevertCheck.ExamineAsync(read, expected))
+            {
+                return new TermStart.Failed($"the storage has been reverted: {await domain.Revert.Raised}");
+            }
             var before = await place.ReadAsync(read.Group);
             if (await HeaderRescue.RestoreAsync(domain, read, before, fence) is { } rescued)
             {
@@ -128,7 +133,7 @@ sealed class SpmTerm : ITerm
             }
             domain.Seen.ObserveAsSpm(store.Current);
             var worker = new PoolWorker(store, fence, clock, counters, domain.Seen, journal, domain.Devices.CanAllocateOn)
-                { ConfirmInterval = domain.Timing.IoTimeout / 2 };
+                { ConfirmInterval = domain.Timing.IoTimeout / 2, Reverts = domain.RevertCheck };
             var volumes = await VolumeTable.LoadAsync(domain, worker, fence);
             notes.AddRange(before.Damage.Select(damage => damage.ToString()));
             if (plan.IsInterim)

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.Logging;
+using OvirtSpm.Guests;
+using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Monitor.Qmp;
+
+namespace OvirtSpm.Node.Hosting;
+
+/// <summary>R57: once the storage has gone back in time, keeps this host's guests from writing to it, until the node stops.</summary>
+/// <param name="record">Null in the simulation.</param>
+sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService guests, RevertRecord? record, TimeProvider clock, ILogger log)
+{
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    readonly Dictionary<GuestWatch, Task> pausing = [];
+
+    /// <summary>The cause and the way on; null while the storage has not been reverted.</summary>
+    public string? Problem => area.Revert.IsRaised ? Describe(area.Revert.Raised.Result) : null;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        await ((Task)area.Revert.Raised).WaitAsync(stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        if (!area.Revert.IsRaised)
+        {
+            return;
+        }
+        var evidence = await area.Revert.Raised;
+        record?.Write(evidence);
+        log.Error(Describe(evidence));
+        var abandoning = Task.CompletedTask;
+        // This repeats, because a guest's monitor may connect later, and a task or an operator may resume the guest.
+        while (!stop.IsCancellationRequested)
+        {
+            if (abandoning.IsCompleted)
+            {
+                abandoning = AbandonAsync().NoteDefects("closing the volumes of reverted storage");
+            }
+            PauseGuests(stop);
+            await Pause.ForAsync(Interval, clock, stop);
+        }
+    }
+
+    string Describe(string evidence) =>
+        $"{area.Path} has gone back in time: {evidence}. This node writes nothing more to it, and keeps its guests paused, because "
+        + "their memory no longer matches their disks. On every host, destroy the guests of this domain and stop its node. Revert the "
+        + "storage again, to undo what was written before the nodes noticed. Then "
+        + (record is null ? "" : $"run 'rm -f {Shell.Word(record.Path)}' on every host, and ") + "start the nodes";
+
+    async Task AbandonAsync()
+    {
+        try
+        {
+            await volumes.AbandonAsync();
+        }
+        catch (IOException failed)
+        {
+            log.Warn($"a volume could not be taken away from its guest: {failed.Message}");
+        }
+    }
+
+    /// <summary>A guest that does not answer delays no other, and gets no second request.</summary>
+    void PauseGuests(CancellationToken stop)
+    {
+        foreach (var (asked, watch) in guests.Watches())
+        {
+            var isBusy = pausing.GetValueOrDefault(watch) is { IsCompleted: false };
+            if (!isBusy && watch.State.RunStatus == "running" && watch.Session is { } session)
+            {
+                pausing[watch] = PauseAsync(asked.Name, session, stop).NoteDefects("pausing a guest");
+            }
+        }
+    }
+
+    async Task PauseAsync(string? guest, IGuestSession session, CancellationToken stop)
+    {
+        try
+        {
+            await session.PauseAsync(stop);
+            log.Warn($"guest '{guest}' was paused, because its storage has been reverted");
+        }
+        catch (Exception failed) when (failed is QmpCommandException or QmpSessionException or OperationCanceledException)
+        {
+            log.Warn($"guest '{guest}' could not be paused: {failed.Message}");
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using OvirtSpm.Interop.Libvirt;
+
+namespace OvirtSpm.Interop.Manual;
+
+/// <summary>R57: the array reverts the storage under two running hosts, or a second site continues on its replica.</summary>
+[Trait("suite", "libvirt")]
+public sealed class RevertGuideTests
+{
+    const string Reported = "spm health | grep '^critical storage-reverted'";
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true, Explicit = true)]
+    public async Task R57_a_revert_pauses_the_guest_of_a_follower_and_the_guide_recovers_a_deleted_disk(bool isLun)
+    {
+        await using var reader = await GuideReader.StartAsync(isLun);
+        var (follower, spm) = (reader.Pool.A, reader.Pool.B);
+        await reader.CreatePoolAsync();
+        await reader.CreateGuestAsync();
+        await reader.DoAsync(follower, $"spm guest register db; spm disk import db.raw --format raw --name lost; spm host handover {spm.Name}");
+        await WhileNodesAreFrozenAsync(reader, "cp -a --sparse=always WWID SNAPSHOT");
+        await reader.DoAsync(spm, "spm disk delete lost --yes");
+        await follower.UntilAsync("the follower has seen the deletion", "spm disk list >/run/disks && ! grep lost /run/disks");
+
+        // The files keep their inodes, as they do on a server.
+        var revert = isLun ? "cp --sparse=always SNAPSHOT WWID" : "cp -a --sparse=always SNAPSHOT/. WWID";
+        await WhileNodesAreFrozenAsync(reader, revert);
+
+        await spm.UntilAsync("the SPM reports the revert", Reported);
+        await follower.UntilAsync("the guest is paused", "virsh domstate db | grep paused");
+        await reader.RunAsync(follower, "systemctl stop spm-node");
+        await reader.StartNodeWithoutWaitingAsync(follower);
+        await follower.UntilAsync("the restarted node still reports the revert", Reported);
+        await follower.RefusedAsync("spm disk create new 1G", "has gone back in time");
+
+        reader.On("virsh destroy", (host, command) => reader.DoAsync(host, command));
+        reader.On("rm -f", async (host, command) =>
+        {
+            await host.DoAsync("ls /var/lib/spm/reverted-*");
+            return await reader.DoAsync(host, host == follower ? $"{revert}; {command}" : command);
+        });
+        reader.On("spm guest start", async (host, command) =>
+        {
+            await host.KnowsTheSpmAsync();
+            return await reader.DoAsync(host, command);
+        });
+        await reader.FollowAsync("recovery", "Revert the storage to the array's snapshot");
+        Assert.Equal("running", await follower.DoAsync("virsh domstate db"));
+        await reader.DoAsync(spm, "spm disk export lost lost.raw --format raw; cmp db.raw lost.raw");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task The_guide_starts_a_guest_from_a_replica_at_a_second_site()
+    {
+        await using var reader = await GuideReader.StartAsync(isLun: true);
+        var (first, second) = (reader.Pool.A, reader.Pool.B);
+        await reader.TypeAsync("spm init --domain /dev/mapper/WWID");
+        await reader.TypeAsync("spm libvirt setup");
+        await reader.CreateGuestAsync();
+        await reader.TypeAsync("spm guest register db");
+        await first.KillAsync("node");
+        await reader.DoAsync(first, "cp --sparse=always WWID REPLICA; virsh destroy db; rm WWID");
+
+        await reader.FollowAsync("recovery", "Continue on a replica");
+
+        Assert.Equal("running", await second.DoAsync("virsh domstate db"));
+    }
+
+    /// <summary>An array takes or restores a snapshot at one instant.</summary>
+    static async Task WhileNodesAreFrozenAsync(GuideReader reader, string script)
+    {
+        LibvirtHost[] hosts = [reader.Pool.A, reader.Pool.B];
+        await Task.WhenAll(hosts.Select(host => host.DoAsync($"kill -STOP {LibvirtHost.Pid("node")}")));
+        await reader.DoAsync(hosts[0], script);
+        await Task.WhenAll(hosts.Select(host => host.DoAsync($"kill -CONT {LibvirtHost.Pid("node")}")));
+    }
+}
