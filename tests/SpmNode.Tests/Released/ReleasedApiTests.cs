@@ -28,6 +28,7 @@ public sealed class ReleasedApiTests
     [InlineData("76d3736")]
     [InlineData("e392aff2")]
     [InlineData("1255699d")]
+    [InlineData("d099d389")]
     public void Every_JSON_field_of_a_release_is_there_with_its_type(string release)
     {
         var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "Api", "openapi.json")))!;

@@ -33,6 +33,7 @@ public sealed class ReleasedCommandLineTests
     [InlineData("76d3736")]
     [InlineData("e392aff2")]
     [InlineData("1255699d")]
+    [InlineData("d099d389")]
     public void Every_command_option_and_argument_of_a_later_release_is_there(string release) => ReleasedLines.AssertKept(
         "The command line",
         ReleasedLines.Of($"{release}/cli.txt").Where(text => Line.Parse(text) is var line && !(Find(line.Verb) is { } verb

@@ -7,10 +7,10 @@ namespace OvirtSpm.Interop.Released.Transcripts;
 static partial class AnswerFacts
 {
     /// <summary>These fields hold messages, whose wording may change.</summary>
-    static readonly string[] Messages = [".error", ".text", ".warnings[]"];
+    static readonly string[] Messages = [".error", ".text", ".title", ".warning", ".warnings[]"];
 
-    /// <summary>A forecast exists only if the space has shrunk quickly enough. These are its field and its metric.</summary>
-    const string Forecast = "secondsToFull", ForecastMetric = "spm_space_full_in_seconds";
+    /// <summary>A forecast exists only if the space has shrunk quickly enough. These are its field, its metric and its problem.</summary>
+    const string Forecast = "secondsToFull", ForecastMetric = "spm_space_full_in_seconds", ForecastProblem = "space-forecast";
 
     public static HashSet<string> Of(Answer answer)
     {
@@ -56,12 +56,16 @@ static partial class AnswerFacts
     {
         JsonValueKind.Object => value.EnumerateObject().Where(field => field.Name != Forecast)
             .SelectMany(field => Fields(field.Value, $"{path}.{field.Name}")),
-        JsonValueKind.Array => value.EnumerateArray().SelectMany(item => Fields(item, $"{path}[]")).Append($"field {path} is an array"),
+        JsonValueKind.Array => value.EnumerateArray().Where(item => !IsForecast(item))
+            .SelectMany(item => Fields(item, $"{path}[]")).Append($"field {path} is an array"),
         JsonValueKind.String when Messages.Any(name => path.EndsWith(name, StringComparison.Ordinal)) => [$"field {path} is a message"],
         JsonValueKind.String => [$"field {path} = \"{Normalize(value.GetString()!)}\""],
         JsonValueKind.Number when !path.EndsWith(".virtualSizeBytes", StringComparison.Ordinal) => [$"field {path} is a number"],
         _ => [$"field {path} = {value.GetRawText()}"],
     };
+
+    static bool IsForecast(JsonElement item) =>
+        item.ValueKind == JsonValueKind.Object && item.TryGetProperty("code", out var code) && $"{code}" == ForecastProblem;
 
     static string Normalize(string text)
     {

@@ -79,6 +79,7 @@ public sealed class TranscriptTests
 
     [Theory]
     [InlineData("""{"secondsToFull":60}""", "{}")]
+    [InlineData("""{"problems":[{"code":"space-forecast"}]}""", """{"problems":[]}""")]
     [InlineData("# TYPE spm_space_full_in_seconds\nspm_space_full_in_seconds{domain=\"nas\"}\nspm_epoch", "spm_epoch")]
     public void A_forecast_depends_on_the_machines_speed_and_is_not_compared(string then, string now) =>
         Assert.Equal(AnswerFacts.Of(new Answer("line", 0, then, "")), AnswerFacts.Of(new Answer("line", 0, now, "")));
