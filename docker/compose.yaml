@@ -3,12 +3,14 @@
 #   http://127.0.0.1:7401 to 7403 the nodes, :9090 Prometheus, :3000 Grafana
 # No guest can use this pool, because the sockets of its disks stay inside the containers. Do not keep data in it.
 #
-# tests/docker.sh builds the image's last stage with buildah, and runs the commands of the services lun, node1 to node3 and prometheus
-# in namespaces. These have never run: Docker and Compose themselves (with their seccomp profile and published ports), the image's
-# first stage, the images from registries, and Grafana. The dashboard is only checked against Grafana's schema and Prometheus.
+# tests/docker.sh runs this file on Debian's Docker and Compose, with stand-ins for the images from registries. These have never run:
+# those images, the compilation in the image's first stage, Grafana, and Docker Desktop. The dashboard is only checked against Grafana's
+# schema and Prometheus.
 #
 # There is no watchdog in a container: a host that hangs is not reset (the nodes say so in status and metrics).
 # A node is told its own address: it is what the others read from the LUN to find the leader.
+# Links to other nodes and redirects use these addresses, which Docker Desktop does not route. There, use the published ports, or run
+#   docker compose -f docker/compose.yaml exec node1 spm status --url http://172.31.77.11:7400
 name: ovirt-spm
 
 # The service `lun` builds the image; several that build the same one at once would get into each other's way.
@@ -50,7 +52,6 @@ services:
     volumes:
       - lun:/lun
       - state1:/var/lib/spm
-      - /etc/machine-id:/etc/machine-id:ro
     ports: ["127.0.0.1:7401:7400"]
     networks:
       hosts:
@@ -66,7 +67,6 @@ services:
     volumes:
       - lun:/lun
       - state2:/var/lib/spm
-      - /etc/machine-id:/etc/machine-id:ro
     ports: ["127.0.0.1:7402:7400"]
     networks:
       hosts:
@@ -82,7 +82,6 @@ services:
     volumes:
       - lun:/lun
       - state3:/var/lib/spm
-      - /etc/machine-id:/etc/machine-id:ro
     ports: ["127.0.0.1:7403:7400"]
     networks:
       hosts:
@@ -90,6 +89,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v3.5.0
+    restart: unless-stopped
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ./alerts.yml:/etc/prometheus/alerts.yml:ro
@@ -99,6 +99,7 @@ services:
 
   grafana:
     image: grafana/grafana:12.1.0
+    restart: unless-stopped
     depends_on: [prometheus]
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"

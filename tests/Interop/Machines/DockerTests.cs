@@ -1,5 +1,4 @@
 using OvirtSpm.Interop.Cli;
-using OvirtSpm.Interop.Demo;
 
 namespace OvirtSpm.Interop.Machines;
 
@@ -7,10 +6,11 @@ namespace OvirtSpm.Interop.Machines;
 public sealed class DockerTests
 {
     [Fact(Explicit = true)]
-    public async Task The_image_builds_and_the_commands_of_the_compose_file_run_a_pool()
+    public async Task The_compose_file_runs_a_pool_on_a_real_engine()
     {
-        Assert.SkipUnless(Environment.IsPrivilegedProcess, "root: the image is built and run in namespaces");
-        DemoTools.Need("buildah", "debootstrap", "yq", "prometheus");
-        Assert.Contains("the commands of compose.yaml work", await CliTool.RunAsync(Clone.At("tests/docker.sh")), StringComparison.Ordinal);
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "root: the engine runs in namespaces");
+        var report = await CliTool.RunAsync(Clone.At("tests/docker.sh"));
+        TestContext.Current.TestOutputHelper?.WriteLine(report);
+        Assert.Matches(@"(?m)^[1-9]\d* passed, 0 failed$", report);
     }
 }
