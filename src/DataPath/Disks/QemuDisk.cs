@@ -13,7 +13,8 @@ static partial class QemuDisk
     /// <summary>How long QEMU waits for a restarting node before it pauses the guest.</summary>
     /// <remarks>
     /// The delay must be below 30 s, after which Linux times out a SATA or IDE command and resets the port. QEMU then waits for that
-    /// command in its main loop, which freezes the guest and QMP for the rest of the reconnect delay.
+    /// command in its main loop, which freezes the guest and QMP for the rest of the reconnect delay. QEMU doubles its pause
+    /// between attempts, so the last one within the delay comes after 15 s.
     /// </remarks>
     public const int ReconnectSeconds = 25;
 

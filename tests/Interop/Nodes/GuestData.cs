@@ -31,6 +31,8 @@ sealed class GuestData(Guid volume, NbdClient disk)
         var writes = new List<Task>();
         for (var block = first; block < first + count; block++)
         {
+            // Before the caller waits for something that a failed write would prevent.
+            await Task.WhenAll(writes.Where(write => write.IsFaulted));
             if (before is not null)
             {
                 await before(block);
@@ -44,7 +46,8 @@ sealed class GuestData(Guid volume, NbdClient disk)
         {
             try
             {
-                Assert.Equal((block, 0u), (block, await WriteAsync(block)));
+                var error = await WriteAsync(block);
+                Assert.True(error == 0, $"The guest's write of block {block} failed with the error number {error}.");
             }
             finally
             {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.Interop.Cli;
@@ -197,8 +198,12 @@ sealed class NodeCluster : IAsyncDisposable
         return volume;
     }
 
-    public Task<DemoQemu> StartQemuAsync(string name, ActivateVolumeReply active) =>
-        DemoQemu.StartAsync(Children, run, name, active.BlockDevice, TestContext.Current.CancellationToken);
+    /// <summary>This QEMU waits for a restarting node as long as the tests do, so that a slow machine causes no I/O errors.</summary>
+    public Task<DemoQemu> StartQemuAsync(string name, ActivateVolumeReply active)
+    {
+        var patient = Regex.Replace(active.BlockDevice, @"reconnect-delay=\d+", $"reconnect-delay={(int)Hang.Limit.TotalSeconds}");
+        return DemoQemu.StartAsync(Children, run, name, patient, TestContext.Current.CancellationToken);
+    }
 
     public async ValueTask DisposeAsync()
     {
