@@ -9,14 +9,18 @@
 # A job is the tests of one suite in one project, written SUITE.PROJECT.
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}"
 
-test_usage='./spm test [SUITE|PROJECT|TEST...] [--all|--changed[=COMMIT]] [--full] [--lab core|full] [--repeat N] [--load] [--list]'
+test_usage='./spm test [SUITE|PROJECT|TEST...] [--all|--changed[=COMMIT]] [--full] [--part K] [--lab core|full] [--repeat N] [--load] [--list]'
 
 # What was asked for, and the seconds that each job has.
-chosen=() only=() filters=() explicit=off repeat=1 load='' list='' limit=7200
+chosen=() only=() filters=() explicit=off repeat=1 load='' list='' part='' limit=7200
 jobs=()
+# Each job's tests in the soak, one CLASS.METHOD a line.
+declare -A soak_of=()
 
 # shellcheck source=tests/suites.sh
 source "$root/tests/suites.sh"
+# shellcheck source=tests/soak.sh
+source "$root/tests/soak.sh"
 # shellcheck source=tests/report.sh
 source "$root/tests/report.sh"
 # shellcheck source=tests/precompile.sh
@@ -44,6 +48,7 @@ read_arguments() {
             --lab:full) only+=(Lab); explicit=on; shift ;;
             --full:*) explicit=on ;;
             soak:*) explicit=only ;;
+            --part:*) part=${2:-none}; shift ;;
             --all:*) chosen+=(default "${suites[@]}") ;;
             --changed:*) choose_changed ;;
             --changed=*) choose_changed "${1#*=}" ;;
@@ -61,6 +66,8 @@ read_arguments() {
         shift
     done
     [[ $repeat =~ ^[1-9][0-9]*$ ]] || misuse "--repeat takes a number of runs, not '$repeat'"
+    [[ -z $part || $explicit == only ]] || misuse "only the soak has parts"
+    [[ -z $part ]] || has_part "$part" || misuse "the soak has no part '$part' (see tests/soak.tsv)"
     [[ $explicit == off ]] || limit=21600
     limit=${SPM_TEST_TIMEOUT:-$limit}
     [[ $limit =~ ^[1-9][0-9]*$ ]] || misuse "SPM_TEST_TIMEOUT=$limit is not a number of seconds"
@@ -72,13 +79,42 @@ read_arguments() {
 
 runner_of() { echo "$root/tests/$1/bin/Release/net10.0/$1"; }
 
+read_soak() {
+    local job test
+    while read -r job test; do
+        soak_of[$job]+=$test$'\n'
+    done < <(soak_tests "$part" "${only[@]}")
+}
+
+# has_tests SUITE PROJECT
+has_tests() {
+    [[ -v soak_of[$1.$2] ]] && return 0
+    [[ $explicit != only ]] && among "$2" "${projects_of[$1]}"
+}
+
 select_jobs() {
     local suite project
+    [[ $explicit == off ]] || read_soak
     for suite in default "${suites[@]}"; do
         among "$suite" "${chosen[@]}" || continue
-        for project in ${projects_of[$suite]}; do
-            if ((${#only[@]} == 0)) || among "$project" "${only[@]}"; then jobs+=("$suite.$project"); fi
+        # The suite's own order comes first, because it starts its longest projects first.
+        for project in ${projects_of[$suite]} ${projects_of[default]}; do
+            among "$suite.$project" "${jobs[@]}" && continue
+            ((${#only[@]} == 0)) || among "$project" "${only[@]}" || continue
+            has_tests "$suite" "$project" && jobs+=("$suite.$project")
         done
+    done
+}
+
+# Prints the tests of the soak, or else the suites.
+list_jobs() {
+    local job test
+    if [[ $explicit != only ]]; then
+        printf '%s\n' "${jobs[@]%%.*}" | uniq
+        return
+    fi
+    for job in "${jobs[@]}"; do
+        for test in ${soak_of[$job]}; do echo "$job $test"; done
     done
 }
 
@@ -100,13 +136,16 @@ drop_empty_jobs() {
 
 # start_job JOB : in the background.
 start_job() {
-    local suite=${1%%.*} options=("${filters[@]}") niceness=0
+    local suite=${1%%.*} options=("${filters[@]}") niceness=0 test
     rm -f "$state/tests/$1.xml"
     if [[ $suite == default ]]; then
         options+=(-trait- 'suite=*')
     else
         options+=(-trait "suite=$suite" -trait "sweep=$suite")
         local -x SPM_SWEEPS=whole
+    fi
+    if [[ $explicit == only ]]; then
+        for test in ${soak_of[$1]}; do options+=(-class "*.${test%.*}"); done
     fi
     [[ $suite == lab-* ]] && options+=(-showLiveOutput)
     [[ ${CI:-} == true ]] && options+=(-failSkips)
@@ -184,10 +223,6 @@ prepare_jobs() {
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
         among "${job#*.}" Interop Lab Local.Tests SanlockInterop Walk && starting+=("${job#*.}")
-        [[ $explicit == off || $job == sim.* ]] ||
-            needed+=(fio gcc kernel sanlock sqlite3 systemctl mkfs.btrfs fence_ipmilan ipmitool ipmi_sim)
-        [[ $explicit == off || $job != cluster.Walk ]] || needed+=(uml mkfs.ext4 libvirtd virsh chattr)
-        [[ $explicit == off || $job != product.* ]] || needed+=(buildah debootstrap yq npm libvirtd virsh virt-install)
     done
     precompile "${starting[@]}" &
     compiling=$!
@@ -216,8 +251,8 @@ run_tests() {
     read_arguments "$@"
     select_jobs
     if [[ -n $list ]]; then
-        printf '%s\n' "${jobs[@]%%.*}" | uniq
-        return
+        list_jobs
+        return 0
     fi
 
     mkdir -p "$state/tests" || die "cannot create $state: make the clone writable."

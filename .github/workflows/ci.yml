@@ -18,6 +18,7 @@ concurrency:
 env:
   DOTNET_CLI_TELEMETRY_OPTOUT: '1'
   DOTNET_NOLOGO: '1'
+  SPM_STRICT: '1'
 
 jobs:
   # As an ordinary user, with nothing but the SDK.
@@ -25,7 +26,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     outputs:
-      suites: ${{ steps.plan.outputs.suites }}
+      runs: ${{ steps.plan.outputs.runs }}
     steps:
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
         with:
@@ -34,27 +35,30 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test -c Release
+      # Every suite on Debian 12, and `guests` also with the QEMU 10 of Debian 13. The soak runs at night, and when started by hand.
       - id: plan
-        run: echo "suites=$(./spm test --all --list | grep -vx default | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: |
+          {
+            ./spm test --all --list | grep -vx default | sed 's/^/12 /'
+            echo 13 guests
+            if [[ $GITHUB_EVENT_NAME == schedule || $GITHUB_EVENT_NAME == workflow_dispatch ]]; then
+              grep -v '^#' tests/soak.tsv | cut -f 1 | sort -u | sed 's/^/12 soak --part /'
+            fi
+          } | jq -Rnr '"runs=" + ([inputs | {debian: .[:2], tests: .[3:]}] | tojson)' >>"$GITHUB_OUTPUT"
 
-  # One job for each suite. At night, and when started by hand, each also runs its part of the soak.
   suite:
     needs: default
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 300 || 30 }}
+    timeout-minutes: ${{ startsWith(matrix.tests, 'soak') && 150 || 45 }}
     container:
       image: debian:${{ matrix.debian }}
       options: --privileged --init --volume /dev:/dev
     strategy:
       fail-fast: false
       matrix:
-        suite: ${{ fromJSON(needs.default.outputs.suites) }}
-        debian: [12]
-        # QEMU 10
-        include: [{ suite: guests, debian: 13 }]
+        include: ${{ fromJSON(needs.default.outputs.runs) }}
     env:
-      SUITE: ${{ matrix.suite }}
-      SOAK: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--full' || '' }}
+      TESTS: ${{ matrix.tests }}
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates curl git libicu${{ matrix.debian == 13 && 76 || 72 }}
       - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
@@ -67,21 +71,27 @@ jobs:
         with:
           path: ~/.nuget/packages
           key: nuget-${{ hashFiles('**/packages.lock.json') }}
-      - if: env.SOAK != '' && matrix.suite == 'guests'
-        name: Start libvirt
-        run: |
-          apt-get install -y --no-install-recommends libvirt-daemon-system libvirt-clients qemu-system-x86
-          printf '%s\n' 'user = "root"' 'group = "root"' 'security_driver = "none"' 'namespaces = []' 'cgroup_controllers = []' \
-            >>/etc/libvirt/qemu.conf
-          virtlogd --daemon && libvirtd --daemon
-          echo LIBVIRT_DEFAULT_URI=qemu:///system >>"$GITHUB_ENV"
-      - run: ./spm test "$SUITE" ${SOAK:+"$SOAK"}
+      - run: echo "$TESTS" | xargs ./spm test
       - if: always()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
-          name: ${{ matrix.suite }}
+          name: ${{ matrix.tests }} on Debian ${{ matrix.debian }}
           path: .build/tests
           include-hidden-files: true
+
+  # An advisory is news about a dependency and no fault of a change, so it fails only this job.
+  audit:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@67a3573c9a986a3f9c594539f4ab511d57bb3ce9 # v4.3.1
+        with:
+          dotnet-version: 10.0.x
+      - run: env -u SPM_STRICT dotnet restore --force -warnaserror
 
   # The one check to require: the names of the matrix change with tests/suites.tsv.
   gate:

@@ -7,7 +7,6 @@ namespace OvirtSpm.Lab;
 public class BootTests
 {
     [Theory(Explicit = true)]
-    [InlineData(512)]
     [InlineData(4096)]
     public async Task Two_hosts_see_one_LUN_and_each_other(int sectorSize)
     {

@@ -5,9 +5,9 @@ using OvirtSpm.Lab.Hosts;
 namespace OvirtSpm.Lab;
 
 /// <summary>The ways of a guest's and the SPM's writes to a SCSI disk, in Debian's kernel.</summary>
-[Collection(nameof(SharedPool))]
-[Trait("suite", "lab-block")]
-public class DataPathTests(SharedPool shared, ITestOutputHelper output)
+[Collection(nameof(SharedHost))]
+[Trait("suite", "lab-maps")]
+public class DataPathTests(SharedHost shared, ITestOutputHelper output)
 {
     [Fact]
     public Task Auto_maps_a_volume_and_serves_it_by_a_ring_when_it_is_exclusive() => shared.UseAsync(async pool =>

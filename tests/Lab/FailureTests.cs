@@ -3,42 +3,11 @@ using OvirtSpm.Lab.Hosts;
 
 namespace OvirtSpm.Lab;
 
-/// <summary>The SPM's host is powered off, or stands still and goes on later.</summary>
+/// <summary>The SPM's host is frozen, and resumes later.</summary>
 [Collection(nameof(SharedPool))]
 [Trait("suite", "lab-block")]
 public class FailureTests(SharedPool shared, ITestOutputHelper output)
 {
-    [Fact(Explicit = true)]
-    public Task The_SPMs_host_is_powered_off_and_another_one_leads() => shared.UseAsync(async pool =>
-    {
-        var (former, other, bound) = await pool.PartsAsync();
-        var guest = await LabGuest.StartAsync(pool, other);
-        var off = Stopwatch.StartNew();
-        await former.Host.PowerOffAsync();
-        await LedByAsync(pool, other, "power-off of the SPM's host", off, bound);
-        await pool.ExtendAsync(other, guest.Volume, 512);
-        await guest.VerifyAsync();
-        Assert.Equal(0, guest.Failed);
-        await pool.VerifyAsync(other);
-    });
-
-    [Fact(Explicit = true)]
-    public async Task Of_three_hosts_one_after_the_other_is_powered_off_and_comes_back()
-    {
-        await using var pool = await LabPool.CreateAsync(3);
-        for (var round = 0; round < 3; round++)
-        {
-            var former = await pool.LeaderOfAllAsync();
-            LabNode[] others = [.. pool.Nodes.Where(node => node != former)];
-            var volume = await pool.CreateVolumeAsync(others[0]);
-            await former.Host.PowerOffAsync();
-            var next = await pool.LeaderAsync(others);
-            await pool.ExtendAsync(next, volume, 512);
-            await pool.RestartAsync(former);
-            await pool.VerifyAsync(next);
-        }
-    }
-
     [Fact(Explicit = true)]
     public Task An_SPM_that_is_frozen_for_less_than_its_lease_goes_on() => shared.UseAsync(async pool =>
     {

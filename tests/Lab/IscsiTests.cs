@@ -9,7 +9,7 @@ public class IscsiTests(ITestOutputHelper output)
     /// <summary>The lease lasts for 80 s, and so long does multipath queue what has no path: as <c>spm status</c> advises.</summary>
     private const int IoTimeout = 10, NoPathRetry = 16;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Portals_fail_and_come_back_below_a_node_that_goes_on()
     {
         LabIscsi.SkipUnlessThere();

@@ -50,9 +50,6 @@ public class MachineHoldTests(ITestOutputHelper output)
     }
 
     [Fact(Explicit = true)]
-    public Task A_QEMU_that_is_told_to_quit_is_gone_in_time_and_writes_no_more() => GoAsync(machine => machine.AskAsync("quit"));
-
-    [Fact(Explicit = true)]
     public Task A_QEMU_that_is_killed_is_gone_in_time_and_writes_no_more() => GoAsync(machine => machine.KillAsync());
 
     /// Nobody but its guard is there to end what waits. A node that goes on, or its next life, holds again and lets the guest go on.

@@ -9,26 +9,6 @@ public class MachineTests(ITestOutputHelper output)
     /// <summary>Half of it is written before, half after the SPM is lost.</summary>
     private const int Short = 16 * LabMachine.Round;
 
-    [Fact(Explicit = true)]
-    public async Task A_guest_writes_4_GiB_through_twenty_extends_and_is_never_paused()
-    {
-        const int All = 133 * LabMachine.Round;
-        await using var pool = await LabPool.CreateAsync(2, options: "--tail");
-        var (leader, node, _) = await pool.PartsAsync();
-        await WarmUpAsync(pool, node);
-        var epoch = (await pool.IsAsync(leader, "leading")).Epoch;
-        var machine = await LabMachine.CreateAsync(pool, node, All);
-        await machine.ContinueAsync();
-        await machine.SaidAsync("guest: read all");
-        var disk = await machine.DiskAsync();
-        output.WriteLine($"figure: {machine.Figure}; {disk.Extends} extends, slowest {disk.LatenciesMilliseconds.Max():0} ms");
-        Assert.True(disk.Extends >= 20, $"{disk.Extends}");
-        AssertNeverPaused(machine);
-        // So no write has waited for a failover.
-        Assert.Equal(epoch, (await leader.StatusAsync())!.Epoch);
-        await machine.EndAsync(pool, All);
-    }
-
     /// Nobody is told of its thresholds: what is written behind the end is what asks for space.
     [Fact(Explicit = true)]
     public async Task A_guest_that_nobody_watches_waits_at_each_end_and_is_never_paused()

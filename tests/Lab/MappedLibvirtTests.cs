@@ -8,7 +8,7 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-maps")]
 public class MappedLibvirtTests(SharedHost shared)
 {
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task A_guest_keeps_its_data_through_growth_a_snapshot_a_node_restart_and_a_partition_scan()
     {
         LabLibvirt.SkipUnlessInstalled();

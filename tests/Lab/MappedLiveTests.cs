@@ -9,7 +9,6 @@ public class MappedLiveTests
 {
     [Theory(Explicit = true)]
     [InlineData("auto")]
-    [InlineData("dm")]
     public async Task Maps_turn_and_grow_below_a_guest_through_snapshots_merges_and_a_resize(string activation)
     {
         const int All = 8 * LabMachine.Round;

@@ -20,7 +20,7 @@ public class MappedVolumeTests(SharedHost shared, ITestOutputHelper output)
         await ReactivateReadOnlyAsync(node, volume, device);
     });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task The_manual_repairs_an_image_header() => shared.UseAsync(async pool =>
     {
         var node = await pool.LeaderAsync();

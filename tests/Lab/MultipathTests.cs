@@ -50,7 +50,7 @@ public class MultipathTests(ITestOutputHelper output)
         async Task<string> NumberAsync(string disk) => (await host.DoAsync($"cat /sys/block/{disk}/dev")).Trim();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_node_exits_while_a_further_LUN_queues_the_read_of_its_label()
     {
         await using var run = LabRun.Create();

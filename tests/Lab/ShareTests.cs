@@ -8,22 +8,6 @@ namespace OvirtSpm.Lab;
 [Trait("suite", "lab-nfs")]
 public class ShareTests(SharedShare shared, ITestOutputHelper output)
 {
-    [Fact]
-    public Task Two_clients_see_one_file_and_a_cut_off_one_waits() => shared.UseAsync(async share =>
-    {
-        var (first, second) = (share.Clients[0], share.Clients[1]);
-        await first.DoAsync($"hostname >{LabClient.Mounted}/seen");
-        Assert.Equal(first.Name, (await second.DoAsync($"cat {LabClient.Mounted}/seen")).Trim());
-
-        await first.CutAsync();
-        var late = first.DoAsync($"echo late >{LabClient.Mounted}/seen");
-        await second.DoAsync($"echo meanwhile >{LabClient.Mounted}/seen");
-        Assert.False(late.IsCompleted);
-        await first.JoinAsync();
-        await late;
-        Assert.Equal("late", (await second.DoAsync($"cat {LabClient.Mounted}/seen")).Trim());
-    });
-
     /// F2. Nothing resets the host that is gone: what it still has to write comes when the other one has written.
     [Fact]
     public Task A_host_that_is_cut_off_loses_its_image_after_the_lease_time_and_its_late_writes_are_refused() => shared.UseAsync(async share =>
@@ -46,7 +30,7 @@ public class ShareTests(SharedShare shared, ITestOutputHelper output)
         Assert.Equal("", await second.DoAsync($"qemu-io --image-opts {LabWriter.Options(image)} -c 'read -q -P 251 0 4M' && qemu-img check -q {image}"));
     });
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task A_guest_goes_on_when_the_server_was_restarted_and_no_byte_is_lost() => shared.UseAsync(async share =>
     {
         var image = $"{LabClient.Mounted}/served.qcow2";

@@ -12,9 +12,8 @@ public class SharedWatchdogTests(ITestOutputHelper output)
     static readonly TimeSpan Patience = 3 * LabWait.Patience;
 
     [Theory(Explicit = true)]
-    [InlineData("main")]
     [InlineData("second")]
-    public async Task A_hanging_write_in_either_domain_resets_the_host_and_lost_storage_or_a_crash_does_not(string hanging)
+    public async Task A_hanging_write_in_one_domain_resets_the_host_and_lost_storage_or_a_crash_does_not(string hanging)
     {
         var sanlock = Environment.GetEnvironmentVariable("SPM_SANLOCK");
         Assert.SkipWhen(sanlock is null, "sanlock: its package has wdmd; ./spm test unpacks it");

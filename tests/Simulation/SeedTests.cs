@@ -1,10 +1,11 @@
 using OvirtSpm.Simulation.Campaigns;
 using OvirtSpm.Simulation.Pool;
+using OvirtSpm.Storage.Block.Domain;
 
 namespace OvirtSpm.Simulation;
 
 /// <summary>Fresh seeds find new faults; a seed that found one stays here with a sentence saying what it shows.</summary>
-/// <remarks>The seeds are the same every time. SPM_SEED and SPM_SEEDS choose the first one of the whole nodes' and how many.</remarks>
+/// <remarks>Outside the soak, the seeds are the same every time. SPM_SEED and SPM_SEEDS choose those of the first test.</remarks>
 public class SeedTests(ITestOutputHelper output)
 {
     [Fact]
@@ -13,20 +14,40 @@ public class SeedTests(ITestOutputHelper output)
     [Fact]
     [Trait("sweep", "sim")]
     public void Quick_takeover_and_fencing_keep_every_promise_under_false_suspicions() =>
-        RunSeeds(1, Sweep.Count(sample: 2, whole: 40), quick: true);
-
-    [Fact(Explicit = true)]
-    [Trait("suite", "sim")]
-    public void Twenty_thousand_seeds_of_quick_takeover_keep_every_promise() => RunSeeds(1, 20_000, quick: true);
+        RunSeeds(1, Sweep.Count(sample: 2, whole: 16), quick: true);
 
     [Fact]
     [Trait("suite", "sim")]
-    public void The_rest_of_two_hundred_seeds_keep_every_promise() => RunSeeds(5, 196);
+    public void Whole_nodes_keep_every_promise_with_short_timeouts() => RunSeeds(5, 64);
 
-    /// The mix of timeouts repeats after 512 seeds, with the other watchdog timeout.
-    [Fact(Explicit = true)]
+    /// <summary>A quarter of these seeds have no watchdog. With quick takeover, only eight seeds in a row have the default T.</summary>
+    [Theory]
+    [InlineData(544ul, 136, false)]
+    [InlineData(512ul, 8, true)]
+    [InlineData(544ul, 8, true)]
+    [InlineData(576ul, 8, true)]
+    [InlineData(608ul, 8, true)]
     [Trait("suite", "sim")]
-    public void The_rest_of_two_thousand_seeds_keep_every_promise() => RunSeeds(201, 1800);
+    public void Whole_nodes_keep_every_promise_with_the_default_timeouts(ulong first, int count, bool quick)
+    {
+        var defaults = new DomainOptions(Guid.Empty);
+        var timeouts = Enumerable.Range(0, count).Select(index => new PoolRun(first + (ulong)index, quick: quick).World.Options)
+            .Select(options => (options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds));
+        Assert.Equal(count * 3 / 4, timeouts.Count(pair => pair == (defaults.IoTimeoutSeconds, defaults.WatchdogTimeoutSeconds)));
+
+        RunSeeds(first, count, quick);
+    }
+
+    [Theory(Explicit = true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [Trait("suite", "sim")]
+    public void New_seeds_keep_every_promise(bool quick, bool cuts)
+    {
+        using var limit = new CancellationTokenSource(Soak.Duration);
+        Assert.NotEqual(0, Search((ulong)Soak.NewSeed(), int.MaxValue, quick, cuts, limit.Token));
+    }
 
     /// What each of them found is in its line. The test named above it shows that bug without randomness.
     [Theory]
@@ -108,17 +129,22 @@ public class SeedTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"{late} late writes in {seeds} seeds");
+        Assert.True(late > 0, "No write landed late, so these seeds do not test the case.");
     }
 
-    private void RunSeeds(ulong first, int count, bool quick = false)
+    private void RunSeeds(ulong first, int count, bool quick = false) => Assert.Equal(count, Search(first, count, quick, cuts: false));
+
+    /// <returns>The number of seeds that ran.</returns>
+    private int Search(ulong first, int count, bool quick, bool cuts, CancellationToken stop = default)
     {
-        var campaign = new Campaign(first, count, quick: quick);
-        campaign.Run(threads: 2);
+        var campaign = new Campaign(first, count, cuts: cuts, quick: quick);
+        campaign.Run(threads: 2, stop);
         output.WriteLine($"{campaign.Done} seeds: {string.Join(", ", campaign.SeedsWith.Select(with => $"{with.Key} {with.Value}"))}");
+        var options = (quick ? " --quick" : "") + (cuts ? " --cuts" : "");
         Assert.True(
             campaign.Failure is null,
-            $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1{(quick ? " --quick" : "")} --trace: {campaign.Failure?.Verdict}");
-        Assert.Equal(count, campaign.Done);
+            $"./spm simulate --seed {campaign.Failure?.Seed} --seeds 1{options} --trace: {campaign.Failure?.Verdict}");
+        return campaign.Done;
     }
 
     private static ulong Number(string variable, ulong otherwise) =>

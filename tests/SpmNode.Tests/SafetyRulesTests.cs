@@ -39,13 +39,24 @@ public partial class SafetyRulesTests
         Assert.True(missing.Count == 0, $"{Page} names tests that are not there:\n{string.Join('\n', missing)}");
     }
 
+    /// <summary>H5 is exempt: it protects availability and no data, and its test waits for several minutes.</summary>
+    [Fact]
+    public void Every_rule_names_a_test_that_runs_in_CI()
+    {
+        var inCi = Sources("tests").SelectMany(TestsInCi).ToHashSet();
+        var rules = Text.Split("\n### ").Where(section => Regex.IsMatch(section, @"\A[RFGH]\d+[a-z]?: "));
+        var untested = rules.Where(rule => !NamedTest().Matches(rule).Any(named => inCi.Contains(named.Value.Trim('`'))))
+            .Select(rule => rule.Split(':')[0]).Except(["H5"]).ToList();
+        Assert.True(untested.Count == 0, $"In {Page}, these rules name no test outside the soak: {string.Join(", ", untested)}.");
+    }
+
     /// The simulated world changes, and a seed may then miss the bug that it once found.
     [Fact]
     public void Every_kept_seed_names_a_test_that_shows_its_bug_without_randomness()
     {
         var tests = Sources("tests").Select(File.ReadAllText).ToList();
         var seeds = File.ReadAllText(Clone.At("tests/Simulation/SeedTests.cs"));
-        Assert.Equal(seeds.Split("[InlineData(").Length - 1, NamedTest().Count(seeds));
+        Assert.Equal(Regex.Count(seeds, @"\[InlineData\(\d+ul, """), NamedTest().Count(seeds));
         Assert.All(NamedTest().Matches(seeds), named =>
             Assert.Contains(tests, text => text.Contains($"class {named.Groups[1]}") && text.Contains($" {named.Groups[2]}(")));
     }
@@ -64,6 +75,10 @@ public partial class SafetyRulesTests
         Assert.Equal(["L1"], CitedIn("/// L1: another SPM", "src/Leases/LeaseTiming.cs"));
         Assert.Equal(["R5"], CitedIn("/// R5, and the L1 table", "src/Formats/Qcow2/Qcow2Walk.cs"));
     }
+
+    static IEnumerable<string> TestsInCi(string path) =>
+        Regex.Matches(File.ReadAllText(path), @"\[(?:Fact|Theory)[\],](?s:.*?)\n    public [^(]* (\w+)\(")
+            .Select(test => $"{Path.GetFileNameWithoutExtension(path)}.{test.Groups[1]}");
 
     static List<string> Headings()
     {
@@ -105,7 +120,7 @@ public partial class SafetyRulesTests
     [GeneratedRegex(@"^\| (C\d+)\b", RegexOptions.Multiline)]
     private static partial Regex Checker();
 
-    [GeneratedRegex(@"`(\w+Tests)\.(\w+)`")]
+    [GeneratedRegex(@"`(\w+(?:Tests|Properties))\.(\w+)`")]
     private static partial Regex NamedTest();
 
     [GeneratedRegex(@"\bmutant\s+`([a-z-]+)`")]

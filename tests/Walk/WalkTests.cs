@@ -8,24 +8,18 @@ public sealed class WalkTests
         + "overlay rename fill trim discards kill-node");
 
     [Fact(Explicit = true)]
-    public void Six_walks_with_new_seeds_find_no_fault()
-    {
-        for (var count = 0; count < 6; count++)
-        {
-            Walk($"--seed {Random.Shared.Next()} --minutes 5");
-        }
-    }
+    public void Ten_hosts_restart_start_guests_and_back_up_on_slow_storage_without_a_failed_write() =>
+        Walk($"--seed {Soak.NewSeed()} --site");
 
     [Fact(Explicit = true)]
-    public void Ten_hosts_restart_start_guests_and_back_up_on_slow_storage_without_a_failed_write() =>
-        Walk($"--seed {Random.Shared.Next()} --site");
+    public void A_walk_with_a_new_seed_finds_no_fault() => Walk($"--seed {Soak.NewSeed()} --minutes {Soak.Minutes}");
 
     [Theory(Explicit = true)]
     [InlineData("mapped")]
     [InlineData("nfs")]
     [InlineData("libvirt")]
     public void A_walk_with_a_new_seed_finds_no_fault_in_the_layout(string layout) =>
-        Walk($"--seed {Random.Shared.Next()} --minutes 20 --layout {layout}", Enum.Parse<Platform>(layout, ignoreCase: true));
+        Walk($"--seed {Soak.NewSeed()} --minutes {Soak.Minutes} --layout {layout}", Enum.Parse<Platform>(layout, ignoreCase: true));
 
     static void Walk(string options, Platform platform = Platform.Plain)
     {

@@ -66,7 +66,7 @@ public sealed class PacemakerTests
     }
 
     [Theory(Explicit = true)]
-    [InlineData(false, "proven", 3)]
+    [InlineData(false, "proven", 1)]
     [InlineData(true, "quick", 1)]
     [InlineData(true, "proven", 1)]
     public async Task Restart_times_at_the_default_timeouts(bool isSpm, string takeover, int rounds)
@@ -190,7 +190,7 @@ public sealed class PacemakerTests
         Assert.Equal((1, 1), (rack.A.Boots, rack.B.Boots));
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task H2_the_agent_refuses_a_cluster_whose_fence_may_not_end_the_boot()
     {
         await using var rack = await Rack.StartAsync(Agent);

@@ -50,7 +50,7 @@ public sealed class RegisteredGuestTests
         await b.DoAsync("spm guest register vm; virsh start vm");
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task H1_a_late_reply_of_the_agent_frees_no_disk_of_the_next_boot()
     {
         await using var rack = await Rack.StartAsync("fence_rack");

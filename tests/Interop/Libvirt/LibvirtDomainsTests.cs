@@ -9,9 +9,7 @@ public sealed class LibvirtDomainsTests
 {
     [Theory(Explicit = true)]
     [InlineData("block", "file")]
-    [InlineData("file", "block", Explicit = true)]
-    [InlineData("block", "block", Explicit = true)]
-    [InlineData("file", "file", Explicit = true)]
+    [InlineData("file", "block")]
     public async Task A_guest_has_disks_in_two_domains_and_keeps_running_while_one_is_drained(string first, string second)
     {
         await using var pool = await LibvirtPool.StartAsync(first, second);

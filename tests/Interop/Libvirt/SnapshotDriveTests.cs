@@ -93,7 +93,6 @@ public sealed class SnapshotDriveTests
     }
 
     [Theory]
-    [InlineData("block", "true", Explicit = true)]
     [InlineData("block", "spm disk create db 16M; spm guest attach vm db; spm guest register vm")]
     [InlineData("file", "true", Explicit = true)]
     public async Task A_node_labels_the_read_only_sources_that_an_earlier_release_has_defined(string kind, string register)
@@ -117,8 +116,7 @@ public sealed class SnapshotDriveTests
     }
 
     [Theory(Explicit = true)]
-    [InlineData("block", Explicit = true)]
-    [InlineData("file")]
+    [InlineData("block")]
     public async Task G7_a_saved_guest_resumes_after_a_snapshot_of_its_read_only_disk_but_not_after_a_change(string kind)
     {
         await using var pool = await LibvirtPool.StartAsync(kind);

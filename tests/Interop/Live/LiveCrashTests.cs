@@ -35,7 +35,6 @@ public sealed class LiveCrashTests
     [Theory(Explicit = true)]
     [InlineData("block", true)]
     [InlineData("file", true)]
-    [InlineData("file", false)]
     public Task Node_or_QEMU_is_killed_at_each_step(string kind, bool isNode) => KillAsync(kind, isNode, Steps.Length);
 
     [Theory(Explicit = true)]

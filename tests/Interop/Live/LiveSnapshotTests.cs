@@ -98,7 +98,7 @@ public sealed class LiveSnapshotTests
         await pool.SettledAsync();
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task A_merge_waits_in_a_full_pool_while_the_guest_runs_and_a_resized_disk_can_be_filled()
     {
         await using var pool = await LivePool.StartAsync("block", 1, "db");

@@ -27,7 +27,6 @@ public sealed class NightlyBackupTests
     /// <summary>Eleven days repeat, so each meets different positions in a chain.</summary>
     [Theory(Explicit = true)]
     [InlineData("block")]
-    [InlineData("file")]
     public Task Sixty_nights_of_backups_restore(string kind)
     {
         string[] days = ["none", "snapshot", "resize", "migrate", "merge", "stop", "start", "snapshot", "migrate", "merge", "none"];

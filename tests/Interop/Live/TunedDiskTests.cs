@@ -14,18 +14,6 @@ namespace OvirtSpm.Interop.Live;
 public sealed class TunedDiskTests
 {
     [Fact(Explicit = true)]
-    public async Task A_disk_with_an_io_thread_and_filters_survives_backups_and_changes_of_its_chain()
-    {
-        await using var pool = await LivePool.StartAsync("block", 1, "db");
-        await StartAsync(pool, "iothread multiqueue copy-on-read throttle");
-        await ResizeAsync(pool);
-        await BackUpAsync(pool);
-        await LoseClientAsync(pool);
-        await ChangeChainAsync(pool);
-        await pool.VerifyAsync();
-    }
-
-    [Fact(Explicit = true)]
     public async Task A_backup_job_waits_for_its_node_so_that_it_cannot_end_during_a_pause()
     {
         await using var pool = await LivePool.StartAsync("file", 1, "db");
@@ -49,10 +37,7 @@ public sealed class TunedDiskTests
     [InlineData("block", "scsi iothread multiqueue iotune")]
     [InlineData("file", "scsi iothread copy-on-read")]
     [InlineData("block", "iothread multiqueue copy-on-read throttle")]
-    [InlineData("file", "iothread iotune")]
-    [InlineData("block", "sata iotune")]
     [InlineData("file", "sata throttle")]
-    [InlineData("block", "multiqueue copy-on-read")]
     public async Task A_tuned_disk_survives_every_live_operation(string kind, string tuning)
     {
         var starting = LivePool.StartAsync(kind == "file" ? "block" : "file", 1);

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Text.Json;
 using static OvirtSpm.Interop.Nbd.NbdTool;
 
@@ -7,7 +6,7 @@ namespace OvirtSpm.Interop.Nbd;
 
 /// <summary>Our server against QEMU's own client.</summary>
 [Trait("suite", "guests")]
-public class NbdQemuTests(ITestOutputHelper output)
+public class NbdQemuTests
 {
     const int MiB = NbdVolume.MiB;
 
@@ -182,26 +181,6 @@ public class NbdQemuTests(ITestOutputHelper output)
         Assert.DoesNotContain("rror", text);
         await IoAsync(image, [.. Enumerable.Range(0, 60).Select(i => $"read -P {i + 1} {i}M 1M")]);
         Assert.Equal(4, server.Lives);
-    }
-
-    [Fact]
-    public async Task Sequential_writes_are_measured()
-    {
-        Needs("qemu-img");
-        await using var volume = new NbdVolume(lunMiB: 1024, extents: 100, maximumBytes: 400 * MiB);
-        foreach (var (name, options) in new[] { ("16 in flight", new[] { "-d", "16" }), ("1 in flight", ["-d", "1"]) })
-        {
-            var watch = Stopwatch.StartNew();
-            var text = await RunAsync("qemu-img", ["bench", "-w", "-t", "none", "-f", "raw", "-s", "1M", "-c", "384", .. options, volume.Uri]);
-            var line = text.Split('\n').Single(one => one.StartsWith("Run completed", StringComparison.Ordinal));
-            var seconds = double.Parse(line.Split(' ')[3], CultureInfo.InvariantCulture);
-            output.WriteLine($"sequential 1 MiB writes, {name}: {384 / seconds:F0} MiB/s through the server ({watch.Elapsed.TotalSeconds:F2} s)");
-            Assert.Equal(0, volume.Export.OutstandingWrites);
-        }
-
-        // The same on the file itself, for comparison.
-        var direct = await RunAsync("qemu-img", "bench", "-w", "-t", "none", "-f", "raw", "-s", "1M", "-c", "384", "-d", "16", volume.LunPath);
-        output.WriteLine("straight on the file: " + direct.Split('\n').Single(one => one.StartsWith("Run completed", StringComparison.Ordinal)));
     }
 
     static async Task HeldAsync(NbdVolume volume)

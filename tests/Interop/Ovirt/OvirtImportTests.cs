@@ -52,7 +52,7 @@ public sealed class OvirtImportTests : IAsyncLifetime
         Directory.Delete(folder, recursive: true);
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task A_killed_import_is_completed_without_touching_a_disk_and_the_way_back_needs_the_old_chains()
     {
         var fingerprint = $"cd {Images}; set -- 8*/*aaaaaaaa; sync $@; stat -c '%n %b %y' $@; sha256sum $@";

@@ -9,12 +9,14 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
     public string Share => host.Share;
 
     /// <summary>Starts the journal and none of the services that are enabled on the machine whose root the host borrows.</summary>
+    /// <remarks>That machine's units of libvirt, wdmd and spm are removed, because they would run in place of the tests' own.</remarks>
     public static async Task<LabSystemd> BootAsync(LabHost host)
     {
         await host.DoAsync($"""
             set -e
             {LabKernel.Load([.. LabKernel.Files, .. LabKernel.Btrfs])}
             rm -rf /etc/systemd/system/* /lib/systemd/system/*.wants /etc/fstab /usr/sbin/policy-rc.d /etc/spm /var/lib/spm*
+            rm -rf /lib/systemd/system/libvirt* /lib/systemd/system/virt* /lib/systemd/system/wdmd* /lib/systemd/system/spm-*
             printf '%032d\n' {host.Number} >/etc/machine-id
             mount -t cgroup2 cgroup2 /sys/fs/cgroup
             mkdir -p /dev/shm /etc/systemd/system.conf.d

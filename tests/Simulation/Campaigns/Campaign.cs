@@ -2,7 +2,7 @@ using OvirtSpm.Simulation.Pool;
 
 namespace OvirtSpm.Simulation.Campaigns;
 
-/// <summary>Many seeds, one world per thread at a time, until all are done or one fails.</summary>
+/// <summary>Many seeds, one world per thread at a time, until all are done, one fails or the caller stops them.</summary>
 internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false)
 {
     private readonly Lock guard = new();
@@ -19,16 +19,16 @@ internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool c
     /// <summary>The lowest seed that failed, and the checker's words.</summary>
     public (ulong Seed, string Verdict)? Failure { get; private set; }
 
-    public void Run(int threads)
+    public void Run(int threads, CancellationToken stop = default)
     {
-        var workers = Enumerable.Range(0, threads).Select(_ => new Thread(Work, maxStackSize: 16 << 20)).ToList();
+        var workers = Enumerable.Range(0, threads).Select(_ => new Thread(() => Work(stop), maxStackSize: 16 << 20)).ToList();
         workers.ForEach(worker => worker.Start());
         workers.ForEach(worker => worker.Join());
     }
 
-    private void Work()
+    private void Work(CancellationToken stop)
     {
-        while (Interlocked.Increment(ref next) is var index && index < seeds && Failure is null)
+        while (Interlocked.Increment(ref next) is var index && index < seeds && Failure is null && !stop.IsCancellationRequested)
         {
             var seed = firstSeed + (ulong)index;
             var run = new PoolRun(seed, hosts, cuts, quick, uploads);

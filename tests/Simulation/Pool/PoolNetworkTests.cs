@@ -88,9 +88,8 @@ public class PoolNetworkTests(ITestOutputHelper output)
     }
 
     [Theory]
-    [InlineData(33, 30)]
-    [InlineData(63, 70, Explicit = true)]
-    [Trait("part", "seeds")]
+    [InlineData(33, 10)]
+    [InlineData(544, 20)]
     [Trait("suite", "sim")]
     public void Networks_that_fail_in_parts_leave_one_SPM_that_others_reach(int firstSeed, int seeds)
     {

@@ -3,14 +3,16 @@ using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Packaging;
 
-/// The Debian package is made, and what is in it runs without the SDK.
+/// The Debian package is built and installed, and its program runs without the SDK.
 [Trait("suite", "product")]
 public sealed partial class PackageTests
 {
-    [Fact(Explicit = true)]
-    public void The_package_has_a_program_that_runs_by_itself()
+    [Fact]
+    public void The_package_is_installed_runs_a_node_through_an_update_and_is_purged()
     {
         Tool.Needs("dpkg-deb");
+        Tool.Needs("qemu-io");
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "root: the package is installed in namespaces");
         var folder = Directory.CreateTempSubdirectory("spm-package-");
         try
         {
@@ -30,12 +32,8 @@ public sealed partial class PackageTests
             var plugin = Assert.Single(folder.GetFiles("ovirt-spm-proxmox_*_all.deb")).FullName;
             Assert.Contains($"ovirt-spm (>= {version}", Tool.Run("dpkg-deb", "-f", plugin, "Depends"));
             Assert.Contains("./usr/share/perl5/PVE/Storage/Custom/SpmPlugin.pm", Tool.Run("dpkg-deb", "-c", plugin));
-            using (var lun = File.Create($"{folder}/lun"))
-            {
-                lun.SetLength(12L << 30);
-            }
-            Spm("domain", "create", "--lun", $"{folder}/lun");
-            Assert.DoesNotContain("WRONG", Spm("domain", "check", "--lun", $"{folder}/lun"));
+            var script = Clone.At("tests/SpmNode.Tests/Packaging/install.sh");
+            Tool.Run("unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", script, package.Trim(), folder.FullName);
         }
         finally
         {

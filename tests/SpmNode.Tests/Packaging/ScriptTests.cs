@@ -57,9 +57,16 @@ public sealed class ScriptTests
     [InlineData("", "default")]
     [InlineData("sim cli", "cli sim")]
     [InlineData("SanlockInterop", "default sanlock")]
-    [InlineData("soak sim", "sim")]
+    [InlineData("--full Workflows.Tests", "default formats sim workflows")]
     public void Arguments_select_suites(string arguments, string suites) =>
         Assert.Equal(suites, string.Join(' ', Shell($"./spm test --list {arguments}").Order()));
+
+    [Theory]
+    [InlineData("soak --part 9")]
+    [InlineData("soak --part")]
+    [InlineData("--part 1")]
+    public void Only_the_soak_has_parts_and_only_those_of_its_table(string arguments) =>
+        Assert.Equal(2, Tool.Try(Clone.At("spm"), ["test", "--list", .. arguments.Split(' ')]).Code);
 
     [Theory]
     [InlineData("Lab.Tests.A_fact")]
