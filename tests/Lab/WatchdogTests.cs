@@ -13,10 +13,10 @@ public class WatchdogTests(ITestOutputHelper output)
     [Fact]
     public async Task The_host_of_a_stopped_SPM_is_reset_before_its_successor_leads()
     {
-        await using var pool = await CreateAsync("/dev/watchdog1");
+        await using var pool = await CreateAsync("/dev/watchdog1", LabPool.LongIoTimeout);
+        var volume = await pool.CreateVolumeAsync(await pool.LeaderAsync());
         var (former, other, _) = await pool.PartsAsync();
         Assert.Equal("i6300ESB timer", (await former.Host.DoAsync("cat /sys/class/watchdog/watchdog1/identity")).Trim());
-        var volume = await pool.CreateVolumeAsync(former);
         var earlier = other.Log.Length;
 
         var stopped = Stopwatch.StartNew();
@@ -36,7 +36,7 @@ public class WatchdogTests(ITestOutputHelper output)
     [Fact(Explicit = true)]
     public async Task The_host_of_a_stopped_follower_is_not_reset_and_its_guest_keeps_writing()
     {
-        await using var pool = await CreateAsync("/dev/watchdog0");
+        await using var pool = await CreateAsync("/dev/watchdog0", LabPool.IoTimeout);
         var (_, follower, _) = await pool.PartsAsync();
         var guest = await LabGuest.StartAsync(pool, follower);
 
@@ -52,5 +52,6 @@ public class WatchdogTests(ITestOutputHelper output)
     }
 
     /// <summary>Nodes start sooner without Akka, and a watchdog has nothing to do with it.</summary>
-    static Task<LabPool> CreateAsync(string watchdog) => LabPool.CreateAsync(2, watchdog, "--messages http");
+    static Task<LabPool> CreateAsync(string watchdog, int ioTimeout) =>
+        LabPool.CreateAsync(2, watchdog, "--messages http", ioTimeout: ioTimeout);
 }

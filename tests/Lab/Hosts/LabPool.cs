@@ -9,6 +9,10 @@ namespace OvirtSpm.Lab.Hosts;
 internal sealed class LabPool : IAsyncDisposable
 {
     public const int IoTimeout = 2, WatchdogTimeout = 10;
+
+    /// <summary>For the pools of two nodes in CI, which share the cores with other suites.</summary>
+    public const int LongIoTimeout = 5;
+
     private const string Device = "/dev/sda";
     private readonly Dictionary<string, long> _acknowledged = [];
     private readonly Dictionary<ulong, int> _leaderOf = [];
@@ -28,7 +32,8 @@ internal sealed class LabPool : IAsyncDisposable
 
     /// <param name="watchdog">Of each host.</param>
     /// <param name="options">Of each node, which maps its volumes.</param>
-    public static async Task<LabPool> CreateAsync(int hosts, string watchdog = "none", string options = "", int sectorSize = 512, string activation = "dm")
+    public static async Task<LabPool> CreateAsync(
+        int hosts, string watchdog = "none", string options = "", int sectorSize = 512, string activation = "dm", int ioTimeout = IoTimeout)
     {
         var run = LabRun.Create();
         var lun = run.CreateLun("lun", 24L << 30, sectorSize);
@@ -41,7 +46,7 @@ internal sealed class LabPool : IAsyncDisposable
             using (var device = LunAccess.OpenLun(run.At(lun.Name), readOnly: false, sectorSize))
             {
                 await LunAccess.Creator(device).CreateAsync(new DomainOptions(
-                    Guid.NewGuid(), IoTimeoutSeconds: IoTimeout, WatchdogTimeoutSeconds: watchdog == "none" ? 0 : WatchdogTimeout,
+                    Guid.NewGuid(), IoTimeoutSeconds: ioTimeout, WatchdogTimeoutSeconds: watchdog == "none" ? 0 : WatchdogTimeout,
                     ExtentSizeBytes: 8 << 20));
             }
             await pool.StartAsync(Enumerable.Range(1, hosts));
@@ -59,10 +64,10 @@ internal sealed class LabPool : IAsyncDisposable
     {
         var folder = $"pool-{Guid.NewGuid():N}";
         await share.Server.DoAsync($"mkdir {LabShare.Exported}/{folder}");
-        var pool = new LabPool(share.Run, null, $"{LabClient.Mounted}/{folder}", "", share.BootAsync);
+        var pool = new LabPool(share.Run, null, $"{LabClient.Mounted}/{folder}", "--messages http", share.BootAsync);
         try
         {
-            await pool.StartAsync([2, 3], $"domain create --domain {pool._place} --io-timeout {IoTimeout} --kind file");
+            await pool.StartAsync([2, 3], $"domain create --domain {pool._place} --io-timeout {LongIoTimeout} --kind file");
             return pool;
         }
         catch
