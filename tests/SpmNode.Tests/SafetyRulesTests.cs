@@ -45,7 +45,7 @@ public partial class SafetyRulesTests
     {
         var inCi = Sources("tests").SelectMany(TestsInCi).ToHashSet();
         var rules = Text.Split("\n### ").Where(section => Regex.IsMatch(section, @"\A[RFGH]\d+[a-z]?: "));
-        var untested = rules.Where(rule => !NamedTest().Matches(rule).Any(named => inCi.Contains(named.Value.Trim('`'))))
+        var untested = rules.Where(rule => !rule.Split('`').Any(inCi.Contains))
             .Select(rule => rule.Split(':')[0]).Except(["H5"]).ToList();
         Assert.True(untested.Count == 0, $"In {Page}, these rules name no test outside the soak: {string.Join(", ", untested)}.");
     }
@@ -76,9 +76,10 @@ public partial class SafetyRulesTests
         Assert.Equal(["R5"], CitedIn("/// R5, and the L1 table", "src/Formats/Qcow2/Qcow2Walk.cs"));
     }
 
+    /// <summary>A rule names either a test or its whole class.</summary>
     static IEnumerable<string> TestsInCi(string path) =>
         Regex.Matches(File.ReadAllText(path), @"\[(?:Fact|Theory)[\],](?s:.*?)\n    public [^(]* (\w+)\(")
-            .Select(test => $"{Path.GetFileNameWithoutExtension(path)}.{test.Groups[1]}");
+            .SelectMany(test => new[] { $".{test.Groups[1]}", "" }).Select(method => Path.GetFileNameWithoutExtension(path) + method);
 
     static List<string> Headings()
     {
