@@ -15,7 +15,7 @@ static class BackupDirectory
     /// Whether to create a marker. False for manual backups, where users may move the directory away and reuse its path.
     /// </param>
     /// <param name="isNew">The user has confirmed the directory.</param>
-    public static async Task PrepareAsync(NodeClient node, string directory, bool marks, bool isNew)
+    public static async Task PrepareAsync(NodeClient node, string directory, bool marks, bool isNew, Action<string> warn)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
         var known = await KnownAsync(node);
@@ -32,8 +32,15 @@ static class BackupDirectory
         }
         Directory.CreateDirectory(path);
         var marker = hasMarker ? before!.Marker : marks || before?.Marker is not null ? Mark(path) : null;
-        await (known is null ? Task.CompletedTask
-            : node.RecordAsync(new BackupLocation(Environment.MachineName, path, mountPoint, marker)));
+        var location = new BackupLocation(Environment.MachineName, path, mountPoint, marker);
+        try
+        {
+            await (known is null || location == before ? Task.CompletedTask : node.RecordAsync(location));
+        }
+        catch (Refusal failed) when (failed.Code is RefusalCode.Unavailable or RefusalCode.NoSpace)
+        {
+            warn($"the node could not record the directory {path}, so a later backup may not notice if it is missing: {failed.Message}");
+        }
     }
 
     /// <summary>One lock per disk, because all hosts may write to one directory at the same time.</summary>

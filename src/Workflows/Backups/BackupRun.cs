@@ -87,7 +87,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     {
         var survey = await DomainSurvey.ReadAsync(context, domain, request.On);
         await using var node = context.Connect(domain.Url);
-        await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory);
+        await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory, context.Warn);
         domains.Add(survey);
     }
 

@@ -31,6 +31,28 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_known_directory_is_not_recorded_again_and_a_failed_record_stops_no_backup()
+    {
+        await world.AddGuestAsync("vm", 0);
+        using var meter = new Meter("test");
+        var state = Directory.CreateDirectory(world.At("state")).FullName;
+        foreach (var node in world.Nodes)
+        {
+            node.Backups = new BackupAges(state, Guid.NewGuid(), meter, TimeProvider.System);
+        }
+        var (first, second) = (new TestCommand(world.Nodes), new TestCommand(world.Nodes));
+
+        await world.BackUpAsync(world.Nightly("mon"), first.Context);
+        await world.BackUpAsync(world.Nightly("tue"), second.Context);
+        Directory.Delete(state, recursive: true);
+        await world.BackUpAsync(world.Nightly("wed"));
+
+        Assert.Contains("POST /v1/backup-locations", first.Sent);
+        Assert.DoesNotContain("POST /v1/backup-locations", second.Sent);
+        Assert.Contains(world.Notes, note => note.Contains("could not record the directory"));
+    }
+
+    [Fact]
     public async Task A_writable_disk_outside_the_pool_is_named_by_the_backup_and_in_the_list()
     {
         var guest = await world.AddGuestAsync("vm", 0);
