@@ -46,7 +46,8 @@ public static class Explanation
         DomainError.None => "",
         DomainError.NoMetadata => "it has no MDT_ tags: it is not a storage domain, or its creation did not get that far",
         DomainError.BadTag => $"the tag '{where}' cannot be decoded",
-        DomainError.DuplicateKey => $"the key {where} appears twice with different values; remove the wrong one with vgchange --deltag",
+        DomainError.DuplicateKey => $"the key {where} appears twice with different values; "
+            + "remove the wrong one with vgchange --deltag while no node runs",
         DomainError.MissingKey => $"the key {where} is missing",
         DomainError.BadValue => $"the value of {where} is invalid",
         DomainError.WrongChecksum => "the checksum of its tags does not match: a tag was changed manually or lost; restore it",

@@ -20,7 +20,8 @@ internal static class VolumeJoin
 
         foreach (var tag in wrongTags)
         {
-            Add(VolumeProblemKind.WrongTag, $"tag '{tag}' is malformed or contradicts another tag of this LV; correct it with lvchange --deltag");
+            Add(VolumeProblemKind.WrongTag, $"tag '{tag}' is malformed or contradicts another tag of this LV; "
+                + "correct it with lvchange --deltag while no node runs");
         }
 
         CheckProgress(tags, Add);
@@ -64,7 +65,8 @@ internal static class VolumeJoin
         {
             add(VolumeProblemKind.Arriving,
                 $"it is being moved here from domain {source} and becomes usable once it is deleted there; repeat 'spm volume move' to " +
-                $"continue. If that domain is permanently lost, remove the tag {VolumeTags.MovedPrefix}{source} (lvchange --deltag) and " +
+                $"continue. If that domain is permanently lost, remove the tag {VolumeTags.MovedPrefix}{source} " +
+                "(lvchange --deltag, while no node runs) and " +
                 "set '--legality legal'");
         }
 

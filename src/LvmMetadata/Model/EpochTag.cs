@@ -26,7 +26,8 @@ internal static class EpochTag
             if (!ulong.TryParse(tag.AsSpan(VolumeGroup.EpochTagPrefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var value)
                 || value > long.MaxValue)
             {
-                problem = $"the tag '{GroupRules.Short(tag)}' is not a valid epoch, so it is unknown which host wrote last; correct the tag with vgchange --deltag";
+                problem = $"the tag '{GroupRules.Short(tag)}' is not a valid epoch, so it is unknown which host wrote last; "
+                    + "correct the tag with vgchange --deltag while no node runs";
                 continue;
             }
             epoch = epoch is { } other && other > value ? other : value;

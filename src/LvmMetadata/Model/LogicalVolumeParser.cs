@@ -100,7 +100,8 @@ internal static class LogicalVolumeParser
         }
         var tree = context.Tree;
         return tree.CountOf(node, "tags"u8) > 1 || tree.CountOf(node, "segment_count"u8) > 1
-            ? $"volume '{name}' has the key tags or segment_count twice; let lvm2 rewrite the group first (vgck --updatemetadata)"
+            ? $"volume '{name}' has the key tags or segment_count twice; let lvm2 rewrite the group first "
+                + "(vgck --updatemetadata), while no node runs"
             : null;
     }
 }

@@ -29,7 +29,7 @@ internal static class WriteRefusals
         {
             if (tree.CountOf(vg, System.Text.Encoding.ASCII.GetBytes(key)) > 1)
             {
-                return $"the group has the key '{key}' twice; let lvm2 rewrite it first (vgck --updatemetadata)";
+                return $"the group has the key '{key}' twice; let lvm2 rewrite it first (vgck --updatemetadata), while no node runs";
             }
         }
         if ((SectionProblem(tree, vg, "physical_volumes") ?? SectionProblem(tree, vg, "logical_volumes")) is { } sections)
@@ -71,7 +71,8 @@ internal static class WriteRefusals
             1 when tree.FindSection(vg, ascii) == 0 => "is not a section",
             _ => null,
         };
-        return problem is null ? null : $"the group's '{name}' {problem}; restore the group from a backup (vgcfgrestore), and run no tool that rewrites it before that";
+        return problem is null ? null : $"the group's '{name}' {problem}; "
+            + "restore the group from a backup (vgcfgrestore) while no node runs, and run no tool that rewrites it before that";
     }
 
     /// <summary>Validates names, UUIDs and tags, which lvm2 checks when it writes but not when it reads.</summary>

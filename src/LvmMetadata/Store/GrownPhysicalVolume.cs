@@ -60,7 +60,7 @@ public sealed class GrownPhysicalVolume
         }
         if (label.MetadataAreas is not [var one, var two] || one != layout.First || known.ExtentStartBytes != layout.ExtentStartBytes || label.BootLoaderAreas.Length > 0)
         {
-            return (null, $"{pv.Name} does not have oVirt's layout; enlarge it with pvresize");
+            return (null, $"{pv.Name} does not have oVirt's layout; enlarge it with pvresize while no node runs");
         }
         if (two != second && second.OffsetBytes < two.OffsetBytes + two.SizeBytes)
         {

@@ -275,7 +275,7 @@ public sealed class MetadataStore
             // R5: with a single copy, a torn header would leave no metadata.
             return new TakeOverOutcome.NotIssued(
                 $"the group has {copies.Count} active metadata copies, but writing requires 2: " +
-                "create the group with two, or enable one with pvchange --metadataignore n");
+                "create the group with two, or enable one with pvchange --metadataignore n while no node runs");
         }
         var draft = new VolumeGroupDraft(from);
         if (reapply?.Invoke(draft) is { } impossible)

@@ -88,7 +88,8 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
     static string? Broken(ThinGroup group, PoolState state) => !state.NeedsCheck && state.IsWritable ? null
         : "the kernel no longer writes the metadata of pool "
             + $"{group.Group.Name}/{group.Pool.Name}{(state.NeedsCheck ? " (needs_check)" : "")}. Stop everything that uses its volumes, "
-            + $"run 'lvchange -an {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}', then "
+            + $"run 'lvchange -an --select pool_lv={Shell.Word(group.Pool.Name)} {Shell.Word(group.Group.Name)}' and "
+            + $"'lvchange -an {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}', then "
             + $"'lvconvert --repair {Shell.Word(group.Group.Name)}/{Shell.Word(group.Pool.Name)}'";
 
     static bool IsLow(PoolState state) => state.UsedMetadata * 100 >= state.MetadataBytes * MetadataPercent;

@@ -87,7 +87,7 @@ static class DomainCheck
                 domain.Devices.RequirePath(pv, "it cannot be checked");
                 var used = (await MetadataReader.ReadAsync([area])).Copies.Where(copy => copy.State is not CopyState.Ignored).ToList();
                 return used.Count == 0 ? null : $"{used[0].Describe()}, but only the areas of the first device are kept up to date: "
-                    + $"pvchange --metadataignore y {Shell.Word(area.Name)}";
+                    + $"pvchange --metadataignore y {Shell.Word(area.Name)}, while no node runs";
             });
             var text = fault ?? $"{pv.SectionName} ({pv.Uuid}), its metadata areas ignored";
             findings.Add(new(fault is null, "device", $"{area.Name}: {text}"));

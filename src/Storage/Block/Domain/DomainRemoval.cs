@@ -31,7 +31,7 @@ sealed class DomainRemoval(ILun lun, TimeProvider bootClock)
             case DomainState.Contradictory:
                 throw Refusal.Conflict(
                     $"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing was removed. " +
-                    "Find out which tag is wrong and remove it with vgchange --deltag.");
+                    "Find out which tag is wrong and remove it with vgchange --deltag while no node runs.");
             default:
                 throw Refusal.Conflict(
                     $"{lun.Path}: volume group '{group.Name}' is not a storage domain; nothing was removed. " +

@@ -136,7 +136,7 @@ class StorageDomain : IHostIds, IExtentSpace
                     "Remove it with 'spm domain remove' and create it again.",
                 DomainState.Contradictory =>
                     $"{lun.Path}: volume group {group.Name} is tagged both ready and unready; nothing was changed. " +
-                    "Find out which tag is wrong and remove it with vgchange --deltag.",
+                    "Find out which tag is wrong and remove it with vgchange --deltag while no node runs.",
                 _ => $"{lun.Path}: volume group '{group.Name}' is not a storage domain. 'spm domain create' creates one on an empty LUN.",
             });
         }

@@ -74,7 +74,7 @@ static class LabelRepair
         }
         return (matching.Count > 1 ? matching.FindAll(pv => domain.Lun.Others.IsSame(device.Path, pv.DeviceHint)) : matching) is [var only]
             ? only : throw Refusal.Conflict($"{device.Path} cannot be identified as a missing device of this domain. Nothing was written. "
-                + "If you know its UUID, write the label with 'pvcreate --uuid UUID --restorefile DUMP --metadataignore y'.");
+                + "If you know its UUID, write the label with 'pvcreate --uuid UUID --restorefile DUMP --metadataignore y DEVICE'.");
     }
 
     static async Task<bool> HasIgnoredHeaderAsync(ILun device, DiskArea area)
