@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
@@ -99,6 +100,8 @@ sealed class DiskImports(AttachmentService disks, DiskElements elements, GuestAt
             // The running guest may be on a socket only because of its cache mode, which the definition corrects.
             var top = tops[disk.Target];
             var element = DiskElements.Renewed(disk, elements.Element(top, all, host.Volumes.PresentNext(top)));
+            // QEMU could open the old file without libvirt's help, but not the pool's.
+            element.Descendants("seclabel").Where(label => (string?)label.Attribute("relabel") == "no").Remove();
             DriveEntry.ReplaceDrive(stored, disk, element, DiskMap.Of(all).AddressOf(top));
         }
         await host.Libvirt.DefineAsync(stored);

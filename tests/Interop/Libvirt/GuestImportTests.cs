@@ -36,7 +36,8 @@ public sealed class GuestImportTests
         Assert.Contains("<serial>root</serial>", await a.DoAsync($"""
             {Write(0, 2, 4)}
             virsh destroy vm; virsh attach-disk vm /run/guest/later vdc --subdriver qcow2 --config
-            spm guest import vm; virsh dumpxml vm
+            virt-xml vm --edit target=vdc --disk source.seclabel0.model=dac,source.seclabel0.relabel=no
+            spm guest import vm; virsh dumpxml vm; test "$(virsh dumpxml vm | grep -c relabel=.no)" = 0
             qemu-io -r /run/guest/top -c 'read -P 2 1M 1M' -c 'read -P 0 2M 1M'
             {Verify("vm-vda", 1, 2, 4)}; {Verify("vm-vdb", 3)}; {Verify("vm-vdc", 1, 0)}
             """));
