@@ -55,6 +55,9 @@ public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks
 public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = false, bool ReadOnly = false, string? Bus = null)
 {
     public static IReadOnlyList<string> Buses { get; } = ["virtio", "scsi", "sata", "ide", "usb"];
+
+    /// <summary>The drive, such as <c>sda</c>: a CD-ROM drive whose medium is exchanged, or the name of a new drive.</summary>
+    public string? Target { get; init; }
 }
 
 /// <param name="Target">The disk's target device in the domain, such as <c>vdb</c>.</param>

@@ -1,4 +1,7 @@
+using System.Xml.Linq;
+using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
 using static OvirtSpm.Guests.Tests.LibvirtSite;
 
@@ -64,19 +67,84 @@ public sealed class PlugTests : IDisposable
         Assert.Equal(GuestWorld.Disk, $"{Assert.Single(site.Attachments).Disk}");
     }
 
-    [Fact]
-    public void A_guest_without_a_free_port_gets_the_disk_at_its_next_start()
+    [Theory]
+    [InlineData("internal error: ", "No more available PCI slots")]
+    [InlineData("", "Interner Fehler: Keine PCI-Steckplätze mehr verfügbar")]
+    public void A_guest_without_a_free_port_gets_the_disk_at_its_next_start(string kind, string cause)
     {
         var logs = site.CreateDisk("logs");
         site.Start();
-        site.Libvirt.PlugError = "error: Failed to attach device from /tmp/a error: internal error: No more available PCI slots";
+        site.Libvirt.PlugError = $"error: Failed to attach device from /tmp/a error: {kind}{cause}";
 
         var reply = site.Attach("logs");
 
         Assert.False(reply.Live);
-        Assert.Contains("while it runs: No more available PCI slots. Shut it down", Assert.Single(reply.Warnings!));
+        Assert.Contains($"while it runs: {cause}. Shut it down", Assert.Single(reply.Warnings!));
         Assert.Equal(site.Host.SocketOf(logs), Drive(site.Defined, "vdb").Layers[0].Path);
         Assert.DoesNotContain(logs, site.Host.Written);
+    }
+
+    [Theory]
+    [InlineData("<controller type='pci' index='1' model='pcie-root-port'/>", false)]
+    [InlineData("<controller type='pci' index='1' model='pcie-root-port'><target hotplug='off'/></controller>", true)]
+    [InlineData("<controller type='pci' index='1' model='pcie-root-port'/><rng><address type='pci' bus='0x01' slot='0x00'/></rng>", true)]
+    [InlineData("<controller type='pci' index='0' model='pci-root'/><rng><address type='pci' bus='0x00' slot='0x03'/></rng>", false)]
+    public void A_refused_hot_plug_waits_for_a_restart_only_if_no_slot_is_free(string devices, bool needsRestart)
+    {
+        var live = DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.Empty}</uuid><devices>{devices}</devices></domain>");
+        var disk = new DomainDisk(XElement.Parse("<disk><target dev='vdb' bus='virtio'/></disk>"));
+
+        Assert.Equal(needsRestart, HotPlugLimits.NeedsRestart(Refusal.Conflict("virsh refused: error: Fehler"), live, disk));
+    }
+
+    [Fact]
+    public void A_target_selects_the_drive_whose_medium_is_exchanged()
+    {
+        Array.ForEach(["january", "february"], name => site.CreateDisk(name));
+        site.Attach("january", cdrom: true);
+        site.Attach(new PlugDiskRequest("vm", "february", Cdrom: true) { Target = "sdc" });
+        var exchange = new PlugDiskRequest("vm", "february", Cdrom: true) { Target = "sda" };
+        Assert.Contains("has it as sdc", Assert.Throws<Refusal>(() => site.Attach(exchange)).Message);
+        site.Detach("february");
+        site.Start();
+
+        var reply = site.Attach(exchange);
+
+        Assert.Equal(("sda", true, null), (reply.Target, reply.Live, reply.Warnings));
+        Assert.Equal(site.Host.SocketOf(site.Ask(new GetVolumeRequest("february")).Volume), Drive(site.Defined, "sda").Layers[0].Path);
+        Assert.Empty(Drive(site.Defined, "sdc").Layers);
+    }
+
+    [Theory]
+    [InlineData("vdx", null, "virtio")]
+    [InlineData("sdx", null, "scsi")]
+    [InlineData("sdx", "sata", "sata")]
+    public void A_target_names_a_new_drive_and_implies_its_bus(string target, string? bus, string expected)
+    {
+        site.CreateDisk("logs");
+
+        site.Attach(new PlugDiskRequest("vm", "logs", Bus: bus) { Target = target });
+
+        Assert.Equal(expected, Drive(site.Defined, target).Bus);
+    }
+
+    [Theory]
+    [InlineData("vda", false, null)]
+    [InlineData("vda", true, null)]
+    [InlineData("sda", false, null)]
+    [InlineData("vdb", true, null)]
+    [InlineData("vdb", false, "sata")]
+    [InlineData("hda", false, null)]
+    [InlineData("sd1", false, null)]
+    [InlineData("", false, null)]
+    public void A_target_that_is_taken_or_does_not_fit_changes_nothing(string target, bool cdrom, string? bus)
+    {
+        site.CreateDisk("logs");
+        var before = $"{site.Defined.Root}";
+
+        Assert.Throws<Refusal>(() => site.Attach(new PlugDiskRequest("vm", "logs", cdrom, Bus: bus) { Target = target }));
+
+        Assert.Equal(before, $"{site.Defined.Root}");
     }
 
     [Theory]
@@ -132,7 +200,9 @@ public sealed class PlugTests : IDisposable
         site.Detach("drivers");
         site.Start();
 
-        Assert.Equal(("sdb", true, null), Outcome(site.Attach("drivers", cdrom: true)));
+        var inserted = Outcome(site.Attach("drivers", cdrom: true));
+        Assert.Equal(("sdb", true), (inserted.Target, inserted.Live));
+        Assert.Contains("'installer' stays in sda", inserted.Warning);
         Assert.Equal(("sda", true, null), Outcome(site.Attach("installer", cdrom: true)));
         Assert.Contains("replaces the medium 'installer' in sda", Outcome(site.Attach("tools", cdrom: true)).Warning);
 

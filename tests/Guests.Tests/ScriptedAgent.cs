@@ -45,8 +45,9 @@ sealed class ScriptedAgent
     {
         if (error is not null)
         {
-            throw Refusal.Conflict($"virsh refused: error: Unable to {command} filesystems error: internal error: "
-                + $"unable to execute QEMU agent command 'guest-fsfreeze-{command}': {error}");
+            // libvirtd reports in the host's language.
+            throw Refusal.Conflict($"virsh refused: error: Unable to {command} filesystems error: Interner Fehler: "
+                + $"QEMU-Agent-Befehl »guest-fsfreeze-{command}« kann nicht ausgeführt werden: {error}");
         }
     }
 }

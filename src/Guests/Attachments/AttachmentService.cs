@@ -42,6 +42,11 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         }
     }
 
+    public IEnumerable<WarningReply> TaskWarnings => tasks.Warnings;
+
+    /// <param name="guest">Where the guest is watched.</param>
+    public bool HasTask(string guest) => tasks.Running.Any(task => task.Note.Qmp == guest);
+
     public bool IsInTask(Attachment attachment) =>
         tasks.Running.Any(task => task.Images.Contains(attachment.Disk) || task.Note.Qmp.Length > 0 && task.Note.Qmp == attachment.Guest);
 

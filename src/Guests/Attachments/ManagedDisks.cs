@@ -17,6 +17,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly IncomingDisks incoming = new(disks);
     readonly ExpiringAttachments expiring = new(disks);
     readonly AttachedSizes sizes = new(disks);
+    readonly LowerLayerWrites lowerLayers = new(disks.Host, disks.HasTask);
     readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
     volatile bool hasCurrentIds;
 
@@ -27,7 +28,12 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 WarningReply.Bad, $"{user} has lost its disks here, because a migration left them on another host. Stop it on this host")),
         .. disks.List.All.Where(one => one is { IsCovered: true, HasEnded: true }).Select(one => new WarningReply(
             WarningReply.Bad, $"the newest data of {one.User} is in an external snapshot above volume {one.Volume}, not in the pool. "
-                + "Start the guest, and merge it with 'virsh blockcommit --active --pivot --delete'") { Volumes = [$"{one.Volume}"] }),
+                + $"Start the guest, and merge it with {Advice.MergeExternalSnapshot(one.GuestName, file: null)}")
+        {
+            Volumes = [$"{one.Volume}"],
+        }),
+        .. lowerLayers.Warnings,
+        .. disks.TaskWarnings,
         .. host.Links.Warnings,
         .. host.Thaws.Warnings,
         .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),
@@ -147,6 +153,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             foreach (var (volume, follow) in sizes.Changed())
             {
                 Start($"size {volume}", $"the size of volume {volume} cannot be checked", follow);
+            }
+            foreach (var guest in lowerLayers.Suspects())
+            {
+                Start($"layers {guest.Name}", $"the disks of guest '{guest.Name}' cannot be checked", () => lowerLayers.CheckAsync(guest));
             }
             if (disks.List.All.Exists(one => one.Expiry is not null))
             {

@@ -11,7 +11,7 @@ sealed class AutostartFlag(GuestFolder folder)
         {
             return null;
         }
-        var advice = $"To start it at boot, run 'virsh autostart {Shell.Word(before.Name)}' on '{self}'";
+        var advice = $"To start it at boot, run {Advice.EnableAutostart(before.Name)} on '{self}'";
         var wasInterrupted = before.State == DefinitionReply.Running;
         if (before.Autostart is null)
         {
@@ -26,7 +26,7 @@ sealed class AutostartFlag(GuestFolder folder)
         {
             await folder.Libvirt.EnableAutostartAsync(before.Uuid);
             return $"guest '{before.Name}' has autostart on '{self}' now. When '{before.Host}' is back, run "
-                + $"'virsh autostart {Shell.Word(before.Name)} --disable' there";
+                + $"{Advice.DisableAutostart(before.Name)} there";
         }
         catch (Refusal failed)
         {

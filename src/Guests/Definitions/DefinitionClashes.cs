@@ -12,7 +12,7 @@ sealed class DefinitionClashes(GuestFolder folder)
     public static bool IsRename(DomainXml local, RegisteredGuest guest) => IsRename(EntryOf(local), guest);
 
     public static string LeftoverAdvice(Guid uuid) =>
-        $"If this host's definition is left from an earlier guest or name, run 'virsh undefine {uuid} --keep-nvram --keep-tpm' there";
+        $"If this host's definition is left from an earlier guest or name, run {Advice.Undefine($"{uuid}")} there";
 
     /// <returns>What keeps this host from defining the guest, with the remedy; null if nothing does.</returns>
     public string? Describe(RegisteredGuest guest)

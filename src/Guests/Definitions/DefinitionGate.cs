@@ -109,6 +109,11 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         {
             return;
         }
+        if (mark is null)
+        {
+            throw Refusal.Conflict($"this host's definition of guest '{now.Name}' has no revision mark, and may be older than the "
+                + $"pool's: {DefinitionUpkeep.UnmarkedAdvice(now)}.");
+        }
         throw Refusal.Conflict($"{(isFile ? "the file's" : "this host's")} definition of guest '{now.Name}' is older than the pool's. "
             + $"Edit a copy of {Path.Combine(folder.Location, now.Name)}.xml, and register that with --file. "
             + "A file without the <spm:revision> element in its <metadata> replaces any revision.");

@@ -14,6 +14,8 @@ sealed class DefinitionUpkeep(
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
     const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
     const string Blocked = "cannot be started on this host, nor migrated to it";
+    const string Redefined = "is defined on this host without the pool's revision mark, so 'virsh start' is refused";
+    const string Leftover = "has a definition on this host that is not the pool's";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
@@ -27,7 +29,7 @@ sealed class DefinitionUpkeep(
     public IEnumerable<WarningReply> Warnings =>
         from problem in problems
         join guest in store.Seen on problem.Key.Volume equals guest.Volume.Uuid
-        select new WarningReply(problem.Key.What == Edits ? WarningReply.Note : WarningReply.Bad, problem.Value)
+        select new WarningReply(problem.Key.What is Edits or Leftover ? WarningReply.Note : WarningReply.Bad, problem.Value)
         {
             Code = problem.Key.What is Publishing or Blocked ? ProblemCode.GuestUnstartable : ProblemCode.Guest, Guest = guest.Name,
         };
@@ -36,6 +38,10 @@ sealed class DefinitionUpkeep(
 
     public static string EditAdvice(RegisteredGuest guest) =>
         $"other hosts would start it without this host's changes. Save them with 'spm guest register {guest.Word}'";
+
+    public static string UnmarkedAdvice(RegisteredGuest guest) =>
+        $"if another tool owns its XML, register that with 'spm guest register {guest.Word} --file FILE'. "
+        + $"Otherwise 'spm guest start {guest.Word}' restores the pool's definition";
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
         RepeatAsync(PublishAllAsync, PublishEvery, stop), RepeatAsync(SaveAllAsync, Tick, stop),
@@ -130,6 +136,10 @@ sealed class DefinitionUpkeep(
                 CheckForClash(guest);
             }
             Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
+            var advice = local.IsUnmarked(guest) ? UnmarkedAdvice(guest) : null;
+            var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
+            Report(guest, Redefined, isElsewhere ? null : advice);
+            Report(guest, Leftover, isElsewhere ? advice : null);
         }
     }
 

@@ -13,7 +13,7 @@ sealed class GuestRestoration(
         var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
         foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
         {
-            var (word, undefine) = (Shell.Word(name), $"'virsh undefine {Shell.Word(name)} --keep-nvram --keep-tpm'");
+            var (word, undefine) = (Shell.Word(name), Advice.Undefine(name));
             // An interrupted restore may have left an empty volume.
             if (await locator.FindAsync(name) is { } found && (found.Own is not { Record: null } || found.Guest.Name != guest.Name))
             {
@@ -61,7 +61,7 @@ sealed class GuestRestoration(
         if (folder.HasManagedSave(guest.Name))
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is saved on this host. Start it and shut it down, or discard its memory with "
-                + $"'virsh managedsave-remove {guest.Word}'.");
+                + $"{Advice.DiscardSavedMemory(guest.Name)}.");
         }
         if (guest.Record is not { IsRollingBack: true })
         {

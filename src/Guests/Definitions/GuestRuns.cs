@@ -270,8 +270,9 @@ sealed class GuestRuns(
         var revision = PortableXml.RevisionOf(starting);
         if (revision != guest.Valid.Revision)
         {
+            var keep = revision is null ? $", or register this one with 'spm guest register {guest.Word} --file FILE'" : "";
             throw Refusal.Conflict($"this definition of guest '{guest.Name}' is outdated: its revision is {revision ?? "missing"}, and "
-                + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'.");
+                + $"the pool has {guest.Valid.Revision}. Start the current one with 'spm guest start {guest.Word}'{keep}.");
         }
         var registered = await formerRecords.WritableIdsAsync(guest.Definition);
         if (attached is [] && registered is [])

@@ -8,6 +8,7 @@ namespace OvirtSpm.Guests.Definitions;
 sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder folder)
 {
     readonly ConcurrentDictionary<Guid, (DateTime Written, string Revision, bool IsEdited)> checks = [];
+    readonly ConcurrentDictionary<Guid, (DateTime Written, bool IsMissing)> marks = [];
 
     public DefinitionClashes Clashes { get; } = new(folder);
 
@@ -107,6 +108,21 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
             checks[guest.Uuid] = last = (written, guest.Valid.Revision, await EditedAsync(guest) is not null);
         }
         return last.IsEdited;
+    }
+
+    /// <summary>Whether libvirt's definition lacks the revision mark, as after a tool has defined the guest from its own XML.</summary>
+    public bool IsUnmarked(RegisteredGuest guest)
+    {
+        var (file, last) = (folder.DefinitionOf(guest.Name), marks.GetValueOrDefault(guest.Uuid));
+        var written = File.GetLastWriteTimeUtc(file);
+        if (written == last.Written || !folder.HasLibvirt)
+        {
+            return last.IsMissing;
+        }
+        var local = LibvirtFiles.TryRead(file);
+        marks[guest.Uuid] = (written, local?.Uuid == guest.Uuid && PortableXml.RevisionOf(local) is null);
+        // A registration marks the definition last, so only the next check counts.
+        return false;
     }
 
     List<DomainXml> Definitions() => LibvirtFiles.In(LibvirtFiles.DefinitionFolder(folder.Root), "*.xml");

@@ -163,7 +163,7 @@ sealed class Registration(
         if (await locator.FindAsync(name) is not null)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' cannot be renamed to '{name}', because the pool has another guest of that name. "
-                + $"Choose another with 'virsh domrename {Shell.Word(name)} NAME'.");
+                + $"Choose another with {Advice.Rename(name)}.");
         }
         // A definition that cannot be registered must not cost the guest its record.
         await gate.CheckAsync(await sources.MakePortableAsync(domain), isFromLibvirt: true, new GuestNotes());

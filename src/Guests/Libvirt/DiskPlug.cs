@@ -21,7 +21,8 @@ sealed class DiskPlug(
         var stored = await host.Libvirt.StoredAsync(live.Uuid);
         if (stored is not null && poolDisks.Find(stored, top, map) is { Above: > 0 } covered)
         {
-            throw Refusal.Conflict($"{covered.Xml.Target} has an external snapshot, whose data would be lost. {DomainDisks.MergeAdvice}");
+            throw Refusal.Conflict(
+                $"{covered.Xml.Target} has an external snapshot, whose data would be lost. {DomainDisks.MergeAdvice(live, covered)}");
         }
         var drive = DriveChoice.For(request, live, stored, top, map, poolDisks);
         var fresh = elements.Element(top, all, readOnly);
@@ -59,9 +60,16 @@ sealed class DiskPlug(
     {
         List<string> warnings = [];
         var media = new[] { drive.Plugged, drive.Defined }.OfType<DomainDisk>().Where(one => !drive.HasDisk && one.Layers is not []);
-        foreach (var medium in media.Select(one => MediumOf(one, live, map)).Distinct())
+        var choosesDrive = request is { Cdrom: true, Target: null } && !drive.HasDisk;
+        var replaced = media.Select(one => MediumOf(one, live, map)).Distinct().ToList();
+        foreach (var medium in choosesDrive ? replaced : [])
         {
             warnings.Add($"this replaces the medium '{medium}' in {drive.Name}, because the domain has no empty drive");
+        }
+        if (choosesDrive && replaced is [] && live.Disks.FirstOrDefault(one => one is { IsCdrom: true, Layers: [_, ..] }) is { } full)
+        {
+            warnings.Add($"the medium '{MediumOf(full, live, map)}' stays in {full.Target}. To exchange a medium, select its drive "
+                + "with --target");
         }
         var others = live.Disks.Where(disk => !disk.IsCdrom).ToList();
         var isDefaultVirtio = request.Bus is null && drive.Existing is null && drive.Bus == "virtio";
@@ -97,9 +105,14 @@ sealed class DiskPlug(
             await HotPlugAsync(live, drive.Plugged, fresh);
             return null;
         }
-        catch (Refusal refused) when (LibvirtErrors.NeedsRestart(refused))
+        catch (Refusal refused) when (HotPlugLimits.NeedsRestart(refused, live, new DomainDisk(fresh)))
         {
             return LibvirtErrors.CauseOf(refused);
+        }
+        catch (Refusal refused) when (LibvirtErrors.IsFromVirsh(refused))
+        {
+            throw Refusal.Conflict(
+                $"{refused.Message.TrimEnd('.')}. If only the running guest cannot take the disk, shut it down and repeat the command.");
         }
     }
 

@@ -25,7 +25,7 @@ sealed class DiskUnplug(
             ?? throw Refusal.NotFound($"domain '{live.Name}' has no disk '{typed}' of this pool. 'virsh domblklist' shows its disks.");
         if (found.Above > 0)
         {
-            throw Refusal.Conflict($"{found.Xml.Target} has an external snapshot. {DomainDisks.MergeAdvice}");
+            throw Refusal.Conflict($"{found.Xml.Target} has an external snapshot. {DomainDisks.MergeAdvice(live, found)}");
         }
         if (await host.Libvirt.HasManagedSaveAsync(live.Uuid))
         {

@@ -10,10 +10,12 @@ namespace OvirtSpm.Guests.Libvirt;
 sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
 {
     public const string LibvirtPool = "spm";
-    public const string MergeAdvice = "Merge it first with 'virsh blockcommit --active --pivot --delete'.";
 
     /// <summary>libvirt's definition of the storage pool, which <c>spm libvirt setup</c> creates.</summary>
     public const string PoolDefinition = $"/etc/libvirt/storage/{LibvirtPool}.xml";
+
+    public static string MergeAdvice(DomainXml domain, PoolDisk covered) =>
+        $"Merge it first, while the guest runs, with {Advice.MergeExternalSnapshot(domain.Name, covered.Xml.Layers[0].Path)}.";
 
     public IReadOnlyList<PoolDisk> Of(DomainXml domain) =>
     [
@@ -67,7 +69,7 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
         var resolution = DiskResolver.Resolve(disk.Reference, disks);
         var top = resolution.Volume ?? throw Refusal.NotFound(
             $"{disk.Xml.Target} ({disk.Layers.First().Path}) is not a disk of this pool; {resolution.WhyGone}. "
-            + $"Remove it with 'virsh detach-disk {Shell.Word(domain.Name)} {Shell.Word(disk.Xml.Target)} --config', "
+            + $"Remove it with {Advice.RemoveDrive(domain.Name, disk.Xml.Target)}, "
             + "and attach it again if 'spm disk list' still shows it.");
         var chain = GuestDisk.Chain(top, all);
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>

@@ -27,7 +27,12 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
         var defined = stored is null ? null : WithDisk(stored);
         var plugged = WithDisk(live);
         var hasDisk = (defined ?? plugged) is not null;
-        if (request.Cdrom && ((defined ?? plugged) ?? BestCdrom(request.Bus, live, stored)) is { Target: var name })
+        var named = Named(request, defined ?? plugged, live, stored);
+        if (request.Target is { } target && named is null)
+        {
+            return new(null, null, NewTarget(target, request, live), HasDisk: false);
+        }
+        if (request.Cdrom && (defined ?? plugged ?? named ?? BestCdrom(request.Bus, live, stored)) is { Target: var name })
         {
             defined ??= CdromAt(stored, name);
             plugged ??= CdromAt(live, name);
@@ -39,6 +44,48 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
         RefuseOtherKind(request, live.Name, drive, isTransient: stored is null);
         return new(defined, plugged, drive.Element.Element("target")!, hasDisk);
     }
+
+    /// <param name="withDisk">The drive that has the disk already.</param>
+    /// <returns>The drive that the request names; null if it names none, or a new one.</returns>
+    static DomainDisk? Named(PlugDiskRequest request, DomainDisk? withDisk, DomainXml live, DomainXml? stored)
+    {
+        if (request.Target is null)
+        {
+            return null;
+        }
+        if (withDisk is not null && withDisk.Target != request.Target)
+        {
+            throw Refusal.Conflict($"domain '{live.Name}' has it as {withDisk.Target}. To change that, first run "
+                + $"'spm guest detach {Shell.Word(live.Name)} {Shell.Word(withDisk.Target)}'.");
+        }
+        var drives = live.Disks.Concat(stored?.Disks ?? []).Where(drive => drive.Target == request.Target).ToList();
+        if (withDisk is null && drives.Exists(drive => !drive.IsCdrom || !request.Cdrom))
+        {
+            throw Refusal.Conflict($"domain '{live.Name}' already has the drive {request.Target}. Choose another target; "
+                + "only the medium of a CD-ROM drive can be exchanged, with --cdrom.");
+        }
+        return drives.FirstOrDefault();
+    }
+
+    static XElement NewTarget(string name, PlugDiskRequest request, DomainXml live)
+    {
+        const int LongestName = 4;
+        var suitable = PlugDiskRequest.Buses.Prepend(DefaultBus(request, live))
+            .Where(one => (request.Bus ?? one) == one && name.StartsWith(PrefixOf(one), StringComparison.Ordinal));
+        if (name.Length is <= 2 or > LongestName || !name.All(char.IsAsciiLetterLower) || suitable.FirstOrDefault() is not { } bus)
+        {
+            throw Refusal.Invalid($"'{name}' is not a name for this drive. Use one like vdb on virtio, hdb on ide, or sdb on other buses.");
+        }
+        RequireUsableBus(request with { Bus = bus }, live);
+        return new XElement("target", new XAttribute("dev", name), new XAttribute("bus", bus));
+    }
+
+    static string PrefixOf(string bus) => bus switch
+    {
+        "virtio" => "vd",
+        "ide" => "hd",
+        _ => "sd",
+    };
 
     static void RequireUsableBus(PlugDiskRequest request, DomainXml domain)
     {
@@ -121,12 +168,7 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
 
     static XElement FreeTarget(string bus, DomainXml live, DomainXml? stored)
     {
-        var prefix = bus switch
-        {
-            "virtio" => "vd",
-            "ide" => "hd",
-            _ => "sd",
-        };
+        var prefix = PrefixOf(bus);
         var letters = Enumerable.Range('a', 26).Select(letter => $"{(char)letter}").ToList();
         var names = letters.Prepend("").SelectMany(first => letters.Select(last => prefix + first + last));
         var taken = live.Disks.Concat(stored?.Disks ?? []).Select(disk => disk.Target);

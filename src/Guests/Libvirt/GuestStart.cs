@@ -62,7 +62,7 @@ sealed class GuestStart(
             if (drives.Count() > 1 && drives.Any(drive => !drive.ReadOnly))
             {
                 throw Refusal.Conflict($"{string.Join(" and ", drives.Select(drive => drive.Target))} of domain '{domain.Name}' are the "
-                    + "same disk. Remove one of them with 'virsh detach-disk'.");
+                    + $"same disk. Remove one of them, for example with {Advice.RemoveDrive(domain.Name, drives.Last().Target)}.");
             }
         }
     }

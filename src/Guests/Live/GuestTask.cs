@@ -49,6 +49,12 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
     /// <summary>The first error; later ones are ignored.</summary>
     public Refusal? Failure { get; set => field ??= value; }
 
+    /// <summary>The task has paused its guest for good, because it found a wrong chain.</summary>
+    public bool HasStoppedGuest { get; set; }
+
+    /// <summary>Why the task keeps its guest paused; null if it does not, or only for the moment of a switch.</summary>
+    public string? PauseCause => Note.MustContinue || HasStoppedGuest ? Status.Waits : null;
+
     public bool IsCancelled => isCancelled;
 
     public bool GivesUp => isCancelled || Failure is not null;

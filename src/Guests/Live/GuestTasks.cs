@@ -26,6 +26,17 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
 
     public IReadOnlyList<GuestTask> Running => [.. All.Where(task => !task.Ended.IsCompleted)];
 
+    /// <summary>The guests that a task has paused and cannot resume.</summary>
+    public IEnumerable<WarningReply> Warnings =>
+        from task in Running
+        let cause = task.PauseCause
+        where cause is not null && host.Guests.At(task.Note.Qmp).Watch?.State.RunStatus != "running"
+        select new WarningReply(
+            WarningReply.Bad, $"guest '{task.Note.Guest}' is paused by task {task.Id} ({task.Noun}), which waits: {cause.TrimEnd('.')}")
+        {
+            Code = ProblemCode.GuestPaused, Guest = task.Note.Guest,
+        };
+
     /// <summary>The number of tasks that have finished.</summary>
     public long Ends => Interlocked.Read(ref ends);
 

@@ -12,7 +12,7 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
     public async Task FreezeAsync()
     {
         RequireAgent(await libvirt.CurrentAsync($"{domain}"));
-        await CallAsync(() => libvirt.FreezeAsync(domain));
+        await CallAsync("guest-fsfreeze-freeze", () => libvirt.FreezeAsync(domain));
     }
 
     public async Task ThawAsync()
@@ -27,7 +27,7 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
             throw new IOException(down.Message, down);
         }
         RequireAgent(running);
-        await CallAsync(() => libvirt.ThawAsync(domain));
+        await CallAsync("guest-fsfreeze-thaw", () => libvirt.ThawAsync(domain));
     }
 
     static void RequireAgent(DomainXml running)
@@ -38,8 +38,8 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
         }
     }
 
-    /// <summary>Only the agent's own error, or a guest that is not running, proves that the command had no effect.</summary>
-    static async Task CallAsync(Func<Task> call)
+    /// <summary>Only the agent's own error proves that the command had no effect.</summary>
+    static async Task CallAsync(string command, Func<Task> call)
     {
         try
         {
@@ -47,16 +47,11 @@ sealed class LibvirtAgent(Guid domain, ILibvirtDomains libvirt) : IGuestAgent
         }
         catch (Refusal failed)
         {
-            var cause = LibvirtErrors.CauseOf(failed);
-            if (failed.Message.Split("unable to execute QEMU agent command ", 2) is [_, var answer])
+            if (LibvirtErrors.AnswerTo(command, failed) is { } answer)
             {
-                throw Refusal.Conflict($"the guest agent refused {PlainText.Line(string.Concat(answer.Take(LongestAnswer)))}");
+                throw Refusal.Conflict($"the guest agent refused '{command}': {PlainText.Line(string.Concat(answer.Take(LongestAnswer)))}");
             }
-            if (cause.EndsWith("domain is not running", StringComparison.Ordinal))
-            {
-                throw Refusal.Conflict("the guest is not running");
-            }
-            throw new IOException(cause, failed);
+            throw new IOException(LibvirtErrors.CauseOf(failed), failed);
         }
     }
 }

@@ -42,6 +42,11 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
         ? new VirshControl(domain, host, task)
         : new QmpControl(orders, asked.Agent is { } agent ? new GuestAgent(host.Connect(agent), host.Clock) : null);
 
+    /// <returns>Why the guest could not be resumed after the pause in which it switches to a copy; null if it can.</returns>
+    public async Task<string?> PivotObstacleAsync() =>
+        QemuSettings.Read(host.Libvirt.Root).LockManager is { } manager && await OwnerOfNodesAsync() is not null
+            ? QemuSettings.PivotObstacle(manager) : null;
+
     public async Task<bool> HasBegunAsync(GuestTask task) => (await orders.NodeNamesAsync()).Contains(task.Name);
 
     public Guid? VolumeOf(OpenImage image) => host.VolumeAt(image.Path);

@@ -45,7 +45,7 @@ sealed class VirshControl(Guid domain, LiveHost host, GuestTask? work) : IGuestC
         {
             await RunAsync("blockcommit", [target, "--base", Layer(target, disk, depth + 1), top, .. Speed(bytesPerSecond)]);
         }
-        catch (Refusal refused) when (refused.Message.Split("unable to execute QEMU command 'block-commit': ") is [_, var cause])
+        catch (Refusal refused) when (LibvirtErrors.AnswerTo("block-commit", refused) is { } cause)
         {
             // QEMU's own refusal proves that no job has started, so the snapshot is intact.
             throw new QmpCommandException("block-commit", "GenericError", !cause.Contains("Permission denied", StringComparison.Ordinal)

@@ -13,7 +13,7 @@ static unsafe partial class LibvirtCalls
     public const int StateRunning = 1, StatePaused = 3, StateShutOff = 5;
     public const int PausedForMigration = 2, PausedOnError = 5, PausedStartingUp = 11, PausedPostCopy = 12, PausedPostCopyFailed = 13;
     public const int NoDomain = 42, OperationUnsupported = 84;
-    public const int DiskNoSpace = 2, PullJob = 1, MigrationOut = 5;
+    public const int DiskNoSpace = 2, PullJob = 1, CommitJob = 3, MigrationOut = 5;
     public const uint BlockStats = 1 << 5, StatsNoWait = 1 << 29, StatsBacking = 1 << 30;
 
     public struct StatsRecord

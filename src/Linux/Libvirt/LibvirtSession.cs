@@ -60,6 +60,10 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
 
     static string FileOf(DomainLayer layer) => layer.Type == "network" ? $"nbd+unix:///?socket={layer.Path}" : layer.Path;
 
+    /// <remarks>libvirt does not report the base of a commit below the top, which is the third layer or a lower one.</remarks>
+    static string? JobTargetOf(DomainDisk disk, int? job) =>
+        (job == CommitJob ? disk.Layers.ElementAtOrDefault(2) : disk.Mirror) is { } target ? FileOf(target) : null;
+
     List<DomainDisk> Disks() => [.. DomainXml.Parse(domain.Xml()).Disks.Where(disk => disk.Layers.Count > 0)];
 
     MigrationPhase Phase() => RunStatus() == "migrating" ? MigrationPhase.Switching : domain.JobOperation() switch
@@ -142,6 +146,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
                 VirtualBytes = stats.TryGetValue(disk.Layers[0].Index ?? "", out var measured) ? measured.Capacity : lastBytes,
                 IoStatus = errors is null ? "" : IoStatusOf(errors, disk),
                 Alias = disk.Alias,
+                JobTarget = JobTargetOf(disk, jobs[disk]),
             });
         }
         return new BlockState(status, nodes, highest, new Dictionary<string, string>(), devices)

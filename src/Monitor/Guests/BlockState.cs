@@ -15,6 +15,9 @@ public sealed record DeviceStatus(string Name, string NodeName, bool ReadOnly = 
 
     /// <summary>The name by which libvirt reports the device's errors; null over QMP, which names the node.</summary>
     public string? Alias { get; init; }
+
+    /// <summary>A file that a block job of libvirt writes to, or the highest one that it may write to; null without such a job.</summary>
+    public string? JobTarget { get; init; }
 }
 
 /// <summary>The state of a guest's block layer, as read by one poll.</summary>

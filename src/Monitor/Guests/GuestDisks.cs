@@ -28,7 +28,10 @@ internal sealed class GuestDisks(
     public IReadOnlyDictionary<VolumeKey, long> VirtualBytes { get; private set; } = new Dictionary<VolumeKey, long>();
 
     /// <summary>The uppermost volume of each writable disk whose top image is not a volume, as after an external snapshot.</summary>
-    public IReadOnlyList<VolumeKey> Covered { get; private set; } = [];
+    public IReadOnlyList<CoveredVolume> Covered { get; private set; } = [];
+
+    /// <summary>The files that the guest or its block jobs write to, and that are not writable volumes.</summary>
+    public IReadOnlyList<string> OtherTargets { get; private set; } = [];
 
     public DiskState[] Snapshot() => [.. disks.Select(disk => disk.Snapshot)];
 
@@ -124,16 +127,24 @@ internal sealed class GuestDisks(
     private void ReadTops(BlockState polled)
     {
         Dictionary<VolumeKey, long> sizes = [];
-        List<VolumeKey> covered = [];
+        List<CoveredVolume> covered = [];
+        List<NodeDescription> targets = [];
         foreach (var device in polled.Devices.Where(device => !device.ReadOnly))
         {
             if (polled.BottomOf(device) is not { } top)
                 continue;
+            if (device.JobTarget is { } file)
+                targets.Add(NodeDescription.UnderDevice("", file, readOnly: false));
             if (findVolume(top) is { } volume)
+            {
                 sizes[volume] = device.VirtualBytes;
-            else
-                covered.AddRange(polled.BackingOf(device.NodeName).Select(findVolume).OfType<VolumeKey>().Take(1));
+                continue;
+            }
+            targets.Add(top);
+            var under = polled.BackingOf(device.NodeName).Select(findVolume).OfType<VolumeKey>().Take(1);
+            covered.AddRange(under.Select(key => new CoveredVolume(key.Volume, top.OpenPath)));
         }
+        OtherTargets = [.. targets.Where(target => findVolume(target) is null).Select(target => target.OpenPath).OfType<string>()];
         (VirtualBytes, Covered) = (sizes, covered);
     }
 

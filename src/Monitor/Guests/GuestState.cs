@@ -25,5 +25,11 @@ public sealed record GuestState(
     public IReadOnlyList<string> Files { get; init; } = [];
 
     /// <inheritdoc cref="GuestDisks.Covered"/>
-    public IReadOnlyList<VolumeKey> Covered { get; init; } = [];
+    public IReadOnlyList<CoveredVolume> Covered { get; init; } = [];
+
+    /// <inheritdoc cref="GuestDisks.OtherTargets"/>
+    public IReadOnlyList<string> OtherTargets { get; init; } = [];
 }
+
+/// <param name="Overlay">The file that the guest writes to instead of the volume; null if it has no path.</param>
+public sealed record CoveredVolume(Guid Volume, string? Overlay);

@@ -134,6 +134,7 @@ public sealed partial class GuestWatch
             VirtualBytes = disks.VirtualBytes,
             InternalSnapshots = lastPoll?.InternalSnapshots ?? 0,
             Covered = disks.Covered,
+            OtherTargets = disks.OtherTargets,
             Files = lastPoll?.Files ?? [],
             IsUnreadable = session is not null && !hasPolled && pollTrouble.Length > 0,
         };

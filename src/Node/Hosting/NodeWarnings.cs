@@ -1,5 +1,6 @@
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Node.Hosting;
@@ -70,13 +71,13 @@ static class NodeWarnings
             var unwatched = watch.State.IsUnreadable ? $"guest '{asked.Name}' is not being watched: {watch.State.Detail}" : null;
             Add(ProblemCode.Guest, Care, unwatched, asked.Name);
             // An overlay on a read-only volume is harmless: the guest's writes were never meant to reach the pool.
-            foreach (var volume in watch.State.Covered.Select(key => $"{key.Volume}")
-                .Where(volume => node.Volumes.Active.Any(active => active.Volume == volume && !active.ReadOnly)))
+            foreach (var (volume, overlay) in watch.State.Covered
+                .Where(covered => node.Volumes.Active.Any(active => active.Volume == $"{covered.Volume}" && !active.ReadOnly)))
             {
                 Add(ProblemCode.Guest, Bad,
                     $"guest '{asked.Name}' writes to an external snapshot above volume {volume}, so its newest data is not in the "
-                    + "pool. Merge it with 'virsh blockcommit --active --pivot --delete'; take snapshots with 'spm snapshot create'",
-                    asked.Name, [volume]);
+                    + $"pool. Merge it with {MergeAdvice(asked, overlay)}; take snapshots with 'spm snapshot create'",
+                    asked.Name, [$"{volume}"]);
             }
         }
         Add(ProblemCode.Node, Note, node.SleepWatch?.Problem);
@@ -108,4 +109,8 @@ static class NodeWarnings
             }
         }
     }
+
+    static string MergeAdvice(WatchGuestRequest guest, string? overlay) => LibvirtAddress.DomainOf(guest.Qmp) is null
+        ? "QEMU's block-commit, with that volume as its base-node"
+        : Advice.MergeExternalSnapshot(guest.Name, overlay);
 }

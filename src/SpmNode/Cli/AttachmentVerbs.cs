@@ -61,14 +61,25 @@ static class AttachmentVerbs
         };
         var bus = new Option<string>("--bus") { Description = "the drive's bus; virtio for a new disk by default" }
             .AcceptOnlyFromAmong([.. PlugDiskRequest.Buses]);
+        var target = new Option<string>("--target")
+        {
+            Description = "the drive, such as sda: a CD-ROM drive whose medium is exchanged, or the name of a new drive",
+        };
         var command = new Command("attach", "Add a disk to a libvirt domain, running or not, or correct its disk element.")
-        { domain, disk, cdrom, bus, readOnly, on, url, json };
+        { domain, disk, cdrom, bus, target, readOnly, on, url, json };
         command.SetAction(async parsed =>
         {
             await using var node = await NodeAt(parsed);
             var plugged = await node.PlugAsync(new PlugDiskRequest(
-                parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly), parsed.GetValue(bus)));
+                parsed.GetValue(domain)!, parsed.GetValue(disk)!, parsed.GetValue(cdrom), parsed.GetValue(readOnly), parsed.GetValue(bus))
+            {
+                Target = parsed.GetValue(target),
+            });
             DefinitionVerbs.Warn(plugged.Warnings);
+            if (parsed.GetValue(target) is { } drive && drive != plugged.Target)
+            {
+                DefinitionVerbs.Warn("the node runs an earlier release, which has ignored --target");
+            }
             if (parsed.GetValue(bus) is not null && plugged.Bus is null)
             {
                 DefinitionVerbs.Warn("the node runs an earlier release, which has ignored --bus");

@@ -22,11 +22,11 @@ static class MachineCheck
     {
         var found = programs.Select(one => QemuProcess.Find(one.Program) is { } path ? Fine("program", path) : Wrong("program", $"{one.Program} is missing; it is needed for {one.For}")).ToList();
         var storage = await StorageAsync(options, find);
-        found.Add(storage.Any(one => one.Place == DomainPlace.DirectoryFinding)
-            ? Fine("watchdog", "not needed for a file domain") : Watchdog(options.Watchdog));
+        var usesDirectory = storage.Any(one => one.Place == DomainPlace.DirectoryFinding);
+        found.Add(usesDirectory ? Fine("watchdog", "not needed for a file domain") : Watchdog(options.Watchdog));
         found.Add(State(options.State));
-        var mapsDisks = options.Activation != "nbd" && !storage.Any(one => one.Place == DomainPlace.DirectoryFinding);
-        return [.. found, .. storage, .. await LibvirtSetup.CheckAsync(mapsDisks)];
+        var mapsDisks = options.Activation != "nbd" && !usesDirectory;
+        return [.. found, .. storage, .. await LibvirtSetup.CheckAsync(mapsDisks, usesDirectory)];
     }
 
     static async Task<IReadOnlyList<Finding>> StorageAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find)

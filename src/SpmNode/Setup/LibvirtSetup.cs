@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux.Libvirt;
 using static OvirtSpm.Contracts.Finding;
 
@@ -36,6 +37,10 @@ static class LibvirtSetup
         {
             await InstallAsync("apparmor-libvirt-qemu", Rules, output);
         }
+        if (LacksScratchRule)
+        {
+            await AppendAsync(Rules, ScratchIds.AppArmorRule, output);
+        }
         if (File.Exists(Abstraction) && !IncludesRules)
         {
             await AppendAsync(LocalRules, Include, output);
@@ -47,6 +52,7 @@ static class LibvirtSetup
         if (File.Exists(Helper) && Directory.Exists("/sys/kernel/security/apparmor"))
         {
             await HostTool.RunAsync("apparmor", "apparmor_parser", "--replace", Helper);
+            await ReloadGuestProfilesAsync(output);
         }
         await DefinePoolAsync(pool, directory);
         // libvirt looks for hooks when it starts or reloads.
@@ -62,7 +68,7 @@ static class LibvirtSetup
     }
 
     /// <returns>The findings; empty if libvirt is not running on this host.</returns>
-    public static async Task<IReadOnlyList<Finding>> CheckAsync(bool mapsDisks)
+    public static async Task<IReadOnlyList<Finding>> CheckAsync(bool mapsDisks, bool usesDirectory)
     {
         if (!File.Exists("/run/libvirt/libvirt-sock") && !File.Exists("/run/libvirt/virtqemud-sock"))
         {
@@ -89,6 +95,11 @@ static class LibvirtSetup
         {
             found.Add(Wrong("AppArmor", $"libvirt may be unable to read the chains of disks in a directory. {Fix}"));
         }
+        if (usesDirectory && LacksScratchRule)
+        {
+            found.Add(Fine("AppArmor", $"note: guests may not open the scratch volumes of live backups. {Fix}"));
+        }
+        found.AddRange(QemuSettings.Read(root: "").Notes(usesDirectory).Select(note => Fine("libvirt", $"note: {note}")));
         if (mapsDisks && !Directory.Exists("/sys/module/dm_delay") && ProcessRunner.Find("modprobe", "/usr/sbin", "/sbin") is not null
             && (await HostTool.CaptureAsync("kmod", "modprobe", "--dry-run", "dm-delay")).ExitCode != 0)
         {
@@ -106,6 +117,28 @@ static class LibvirtSetup
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);
 
     static bool LacksHelperRule => File.Exists(Helper) && !Has(LocalHelperRules, HelperRule);
+
+    static bool LacksScratchRule => File.Exists(Rules) && !Has(Rules, ScratchIds.AppArmorRule);
+
+    /// <summary>A running guest has the rules that existed when libvirt last changed its profile.</summary>
+    static async Task ReloadGuestProfilesAsync(TextWriter output)
+    {
+        foreach (var guest in LibvirtFiles.In(LibvirtFiles.RunningFolder(root: ""), "*.xml"))
+        {
+            var profile = $"/etc/apparmor.d/libvirt/libvirt-{guest.Uuid}";
+            var loaded = DateTime.MinValue;
+            // If libvirt adds a disk meanwhile, the older rules must not be the last to be loaded.
+            while (new FileInfo($"{profile}.files") is { Exists: true, LastWriteTimeUtc: var written } && written != loaded)
+            {
+                loaded = written;
+                var (code, _, complaint) = await HostTool.CaptureAsync("apparmor", "apparmor_parser", "--replace", "--skip-cache", profile);
+                if (code != 0)
+                {
+                    await output.WriteLineAsync($"guest '{guest.Name}' gets the AppArmor rules at its next start: {complaint.Trim()}");
+                }
+            }
+        }
+    }
 
     static bool Has(string path, string text) => File.Exists(path) && File.ReadAllText(path).Contains(text, StringComparison.Ordinal);
 

@@ -138,7 +138,7 @@ sealed class AdoptedFile : IAsyncDisposable
         if (problem is not null)
         {
             throw Refusal.Conflict($"cannot adopt {outside}: {problem}, so a write could destroy its data. "
-                + $"Copy it with 'spm volume import', or repair it with 'qemu-img check -r all {Shell.Word(outside)}'.");
+                + $"Copy it with 'spm volume import', or repair it with {Advice.RepairImage(outside)}.");
         }
     }
 }

@@ -23,5 +23,6 @@ static class ExternalSnapshot
     /// <summary>The part of an error message that describes the problem and its remedy.</summary>
     public static string Fault(string path) =>
         $"its latest data is in {path}, an external snapshot that is not part of the pool. "
-        + "Merge that file ('virsh blockcommit --active --pivot', or 'qemu-img commit' while the guest is off), then remove it";
+        + $"While the guest runs, merge it with {Advice.MergeExternalSnapshot(guest: null, path)}. Otherwise run "
+        + $"{Advice.CommitFile(path)}, remove the file, and give the guest the volume again. Merge any snapshot above that file first";
 }

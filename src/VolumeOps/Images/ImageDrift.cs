@@ -71,7 +71,8 @@ sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
         null => volume,
         > DomainLimits.LargestDiskBytes => throw Refusal.Conflict(
             $"QEMU has grown volume {volume.Name} beyond {SizeText.Format(DomainLimits.LargestDiskBytes)}, the largest supported disk. "
-            + "Activate it and copy it with 'qemu-img convert', or shrink it with 'qemu-img resize --shrink'."),
+            + "Activate it and copy it with 'qemu-img convert', or shrink it with 'qemu-img resize --shrink', "
+            + "which discards the data beyond the new size."),
         long bytes => await work.WriteSlotAsync(volume, slot => slot with
         {
             // Do not round a raw volume up: a file that is shorter than its recorded capacity counts as truncated.

@@ -172,7 +172,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                 if (everywhere.Find(one => one.State == GuestUserReply.Saved) is { Host: var host })
                 {
                     throw Refusal.Conflict($"guest '{name}' is saved on '{host}'. Start it there and shut it down, or discard its memory "
-                        + $"with 'virsh managedsave-remove {Shell.Word(name)}'.");
+                        + $"with {Advice.DiscardSavedMemory(name)}.");
                 }
                 if (silent is not [])
                 {

@@ -59,7 +59,7 @@ static class DependentGuests
         {
             throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
                 + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
-                + $"'virsh managedsave-remove {Shell.Word(guest)}'.");
+                + $"{Advice.DiscardSavedMemory(guest)}.");
         }
     }
 
@@ -82,7 +82,7 @@ static class DependentGuests
             if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is (var guest, var host) { State: var state })
             {
                 var saved = state != GuestUserReply.Saved ? ""
-                    : $" Before that, resume the guest, or discard its memory with 'virsh managedsave-remove {Shell.Word(guest)}'.";
+                    : $" Before that, resume the guest, or discard its memory with {Advice.DiscardSavedMemory(guest)}.";
                 throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
                     + $"this deletion changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first."
                     + saved);

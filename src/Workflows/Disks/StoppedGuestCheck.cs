@@ -17,9 +17,8 @@ sealed class StoppedGuestCheck(WorkflowContext context, string url)
         }
         foreach (var guest in guests.Where(one => goesBackInTime && one.HasGenerationId == true).DistinctBy(one => one.Guest))
         {
-            var word = Shell.Word(guest.Guest);
             context.Warn($"guest '{guest.Guest}' learns of a rollback only by a new generation id. Before its next start, run "
-                + $"'virt-xml {word} --edit --metadata genid={Guid.NewGuid()}' on '{guest.Host}'. Register a registered guest again");
+                + $"{Advice.SetGenerationId(guest.Guest, Guid.NewGuid())} on '{guest.Host}'. Register a registered guest again");
         }
         Confirm(guests.FindAll(IsSaved), "this change of its disk");
     }

@@ -195,7 +195,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         }
         catch (Refusal failed)
         {
-            context.Warn($"guest '{guest}' has lost its autostart flag. Run 'virsh autostart {Shell.Word(guest)}' on '{target}': "
+            context.Warn($"guest '{guest}' has lost its autostart flag. Run {Advice.EnableAutostart(guest)} on '{target}': "
                 + failed.Message);
         }
     }

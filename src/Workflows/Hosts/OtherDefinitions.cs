@@ -23,7 +23,7 @@ sealed class OtherDefinitions(WorkflowContext context, string url, string here)
             return [];
         }
         return [$"libvirt still has a definition of the guest, which would block another guest of that name. Remove it there with "
-            + $"'virsh undefine {guest.Uuid} --keep-nvram --keep-tpm'"];
+            + Advice.Undefine($"{guest.Uuid}")];
     });
 
     async Task WarnAsync(DefinitionReply guest, Func<NodeClient, Task<IReadOnlyList<string>>> ask)

@@ -35,7 +35,7 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
     {
         if (!(await Virsh.ListPersistentAsync()).Contains(uuid, StringComparison.Ordinal))
         {
-            throw Refusal.Conflict($"domain '{guest.Name}' is transient. Define it first: virsh dumpxml {uuid} | virsh define /dev/stdin");
+            throw Refusal.Conflict($"domain '{guest.Name}' is transient. Define it first with {Advice.MakePersistent(guest.Uuid)}.");
         }
         var resumed = await SettleAsync([]);
         var domain = await ReadAsync();
@@ -74,7 +74,7 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
             {
                 continue;
             }
-            if (LocalDisk.WhyNotImportable(disk) is { } why)
+            if (LocalDisk.WhyNotImportable(disk, guest.Name) is { } why)
             {
                 Notes.Add($"{disk.Target} ({top.Path}) was not imported: {why}");
                 continue;
@@ -95,6 +95,12 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
         {
             await RefuseOldStatesAsync();
         }
+        var keepsLabels = stored.Root.Elements("seclabel")
+            .Any(label => (string?)label.Attribute("relabel") == "no" && (string?)label.Attribute("type") != "none");
+        if (disks is not [] && keepsLabels)
+        {
+            Notes.Add("the domain has a <seclabel> with relabel='no', so QEMU may be unable to open the pool's disks. Remove it");
+        }
         return disks;
     }
 
@@ -112,7 +118,7 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
             if ((await Virsh.RunAsync($"{kind}-list", uuid, "--name")).Trim().Split('\n') is [{ Length: > 0 } name, ..])
             {
                 throw Refusal.Conflict($"libvirt's {kind}s are not imported, and stay in the old files. Remove them from libvirt "
-                    + $"first: virsh {kind}-delete {Shell.Word(guest.Name)} {Shell.Word(name)} --metadata");
+                    + $"first, with {Advice.Forget(kind, guest.Name, name)}.");
             }
         }
     }
@@ -125,7 +131,7 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
         if (isRunning && volume.VirtualSizeBytes != disk.SizeBytes)
         {
             throw Refusal.Unsupported($"{disk.Target} has {disk.SizeBytes} bytes, which the pool rounds up to {volume.VirtualSizeBytes}. "
-                + $"Shut the guest down, or run 'virsh blockresize {uuid} {Shell.Word(disk.Target)} {volume.VirtualSizeBytes}B' first.");
+                + $"Shut the guest down, or run {Advice.Resize(guest.Uuid, disk.Target, volume.VirtualSizeBytes)} first.");
         }
         // R46: allocated now, so that a disk that does not fit is refused instead of taking the guests' reserve.
         if (disk.NeededBytes > volume.AllocatedBytes && (await node.AskAsync(new GetDomainRequest())).Kind == "block")

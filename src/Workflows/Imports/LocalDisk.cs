@@ -21,9 +21,10 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
             && new FileInfo(layer.Path) is { Exists: false } or { LinkTarget: not null });
 
     /// <returns>Why the disk cannot be imported, or null if it can.</returns>
-    public static string? WhyNotImportable(DomainDisk disk) =>
+    public static string? WhyNotImportable(DomainDisk disk, string? guest = null) =>
         disk.ReadOnly ? "it is read-only"
-        : disk.Layers.Any(IsInPool) ? "it is an external snapshot on a disk of the pool; merge it with 'virsh blockcommit'"
+        : disk.Layers.Any(IsInPool)
+            ? $"it is an external snapshot on a disk of the pool; merge it with {Advice.MergeExternalSnapshot(guest, disk.Layers[0].Path)}"
         : (string?)disk.Element.Attribute("device") != "disk" ? "it is a floppy or a LUN that is passed through"
         : disk.Layers.Any(layer => layer.Type is not ("file" or "block" or "volume")) ? "it is not a local file or device"
         : disk.Element.Descendants().Select(child => child.Name.LocalName)

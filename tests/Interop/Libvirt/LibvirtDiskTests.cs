@@ -89,7 +89,7 @@ public sealed class LibvirtDiskTests
             virsh destroy other
             """);
         Assert.Contains("external snapshot", await b.DoAsync("spm status 2>&1"));
-        await b.DoAsync("virsh start other; virsh blockcommit other sda --active --pivot --delete; virsh destroy other");
+        await b.DoAsync("virsh start other; virsh blockcommit other sda --active --shallow --pivot --delete; virsh destroy other");
         await pool.ActiveOnlyOnAsync(a);
 
         await b.DoAsync("chmod -x /etc/libvirt/hooks/qemu.d/spm");

@@ -38,6 +38,18 @@ public sealed partial class MessageTests
         Assert.True(unquoted.Count == 0, $"Pass these through Shell.Word:\n{string.Join('\n', unquoted)}");
     }
 
+    [Fact]
+    public void Each_advised_virsh_command_that_changes_a_disk_or_a_definition_is_built_in_one_place()
+    {
+        string[] commands = ["blockcommit", "blockresize {", "undefine", "managedsave-remove", "detach-disk", "autostart", "define"];
+        var others = Directory.EnumerateFiles(Clone.At("src"), "*.cs", SearchOption.AllDirectories)
+            .Where(file => Path.GetFileName(file) != $"{nameof(Advice)}.cs")
+            .SelectMany(File.ReadLines)
+            .Where(line => commands.Any(command => line.Contains($"'virsh {command}", StringComparison.Ordinal)));
+
+        Assert.Empty(others);
+    }
+
     [Theory]
     [InlineData("db-1")]
     [InlineData("")]

@@ -30,7 +30,7 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             await CopyEstimate.RequireStagingAsync(Host, guest, [.. disks.Where((_, number) => staged[number] is null)]);
         }
         var socket = backup.Socket ?? await StartServerAsync(guest);
-        var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), disk.Image.SizeBytes)).ToList();
+        var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, ScratchIds.Next(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
 
         foreach (var (number, disk) in disks.Index())

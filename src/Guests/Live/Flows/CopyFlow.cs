@@ -68,10 +68,23 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     {
         if (Work.Note.MustContinue && await guest.Orders.RunStatusAsync() == "paused")
         {
-            await (await guest.ControlAsync(Work)).SetRunningAsync(true);
+            await ResumeGuestAsync(guest);
             ReportPause();
         }
         Work.SaveBestEffort(Work.Note with { MustContinue = false });
+    }
+
+    async Task ResumeGuestAsync(LiveGuest guest)
+    {
+        try
+        {
+            await (await guest.ControlAsync(Work)).SetRunningAsync(true);
+        }
+        catch (Refusal refused)
+        {
+            throw Refusal.Conflict($"the guest cannot be resumed: {refused.Message.TrimEnd('.')}. "
+                + "If that lasts, stop the guest and start it again; its disk is intact.");
+        }
     }
 
     /// <returns>The delay before the next poll.</returns>

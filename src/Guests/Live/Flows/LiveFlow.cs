@@ -74,6 +74,7 @@ abstract class LiveFlow(LiveHost host, GuestTask task)
         if (!await guest.HasBegunAsync(task))
         {
             await guest.Orders.RunAsync("stop");
+            task.HasStoppedGuest = true;
             throw Refusal.Conflict($"guest '{guest.Name}' was restarted on a volume that is no longer its disk, and has been paused. "
                 + "Terminate it, and start it with the output of 'spm volume activate'.");
         }

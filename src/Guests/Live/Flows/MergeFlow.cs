@@ -12,21 +12,18 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         RefuseExclusive(disks);
         var depth = disk.Volumes.TakeWhile(volume => volume.Uuid != Work.Note.Disks[0]).Count();
         var upper = ImageWork.Expect(disk.Volumes[depth], merge.ExpectedGeneration);
-        var parentCannotGrow = !merge.Pull && disk.Chain.Images.ElementAtOrDefault(depth + 1) is { } lower
-            && lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(bitmap => bitmap.IsInconsistent);
-        if (parentCannotGrow)
+        var obstacle = merge.Pull ? null : await CommitObstacleAsync(guest, disk, depth);
+        if (obstacle is not null)
         {
             // Pull instead when deleting a snapshot or resuming a merge, where the direction makes no difference to the user.
             merge = merge.SnapshotName is not null || disk.Volumes[depth + 1].Tags.PartOf is not null
                 ? merge with { Pull = true }
-                : throw Refusal.Conflict(
-                    $"volume {upper.Name} is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in "
-                    + "it. Use --pull, or merge while no guest is running.");
+                : throw Refusal.Conflict($"volume {upper.Name} {obstacle}. Use --pull, or merge while no guest is running.");
         }
         if (merge.Pull && disk.Chain.Images[depth].HasSubclusters && await guest.Orders.VersionAsync() < new Version(8, 2))
         {
             throw Refusal.Unsupported($"volume {upper.Name} has subclusters, and QEMU before 8.2 can crash when it pulls into such a "
-                + $"volume. {(parentCannotGrow ? "Repeat the command while the guest is off." : "Omit --pull.")}");
+                + $"volume. {(obstacle is not null ? "Repeat the command while the guest is off." : "Omit --pull.")}");
         }
         // A commit writes the header of the volume above, too. The top is writable already.
         int[] changed = merge.Pull ? [depth] : [depth + 1, depth - 1];
@@ -69,6 +66,20 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         }
         Work.SaveBestEffort(Work.Note with { HasStarted = true });
         guest.Watch.PollNow();
+    }
+
+    /// <returns>Why the image at this depth cannot be committed, although its parent can be pulled; null if it can.</returns>
+    static async Task<string?> CommitObstacleAsync(LiveGuest guest, LiveDisk disk, int depth)
+    {
+        if (disk.Chain.Images.ElementAtOrDefault(depth + 1) is not { } lower)
+        {
+            return null;
+        }
+        if (lower.SizeBytes < disk.Chain.Images[depth].SizeBytes && lower.Bitmaps.Any(bitmap => bitmap.IsInconsistent))
+        {
+            return "is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in it";
+        }
+        return depth == 0 && await guest.PivotObstacleAsync() is { } why ? $"cannot be committed, because {why}" : null;
     }
 
     /// <summary>QEMU repairs lazy refcounts when it opens an image for writing, but not when it reopens a backing image.</summary>

@@ -21,6 +21,10 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
     {
         var (move, disk) = ((GuestWork.Move)asked, disks[0]);
         RefuseExclusive(disks);
+        if (await guest.PivotObstacleAsync() is { } obstacle)
+        {
+            throw Refusal.Conflict($"the disk of a running guest cannot move, because {obstacle}. Move it while the guest is off.");
+        }
         await OldIoThreads.RefuseMirrorUnderThrottleAsync(guest, disk);
         await using var other = new NodeClient(move.To, TimeSpan.FromMinutes(5), isForeign: true);
         var there = await other.StatusAsync();

@@ -39,6 +39,17 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             var quiescence = new Quiescence(Host, Work, control.Agent);
             await quiescence.RunAsync(quiesce, guest.Orders.RunStatusAsync, take, last: () => Host.DecideAsync(Work, true));
+            ReportForeignBitmaps(snapshot.Name == SnapshotLabel.Compaction ? [] : disks);
+        }
+    }
+
+    void ReportForeignBitmaps(IEnumerable<LiveDisk> disks)
+    {
+        var bitmaps = disks.SelectMany(disk => disk.Image.Bitmaps).Where(bitmap => bitmap.IsPersistent && Checkpoint.Of(bitmap) is null);
+        if (!Work.IsCancelled && bitmaps.FirstOrDefault() is { } foreign)
+        {
+            Work.Status = Work.Status with { Remark = $"The disk has the checkpoint '{PlainText.Line(foreign.Name)}' of another program. "
+                + "libvirt cannot delete it while this snapshot exists, so that program's next full backup may fail." };
         }
     }
 
@@ -51,6 +62,7 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         if (pool.Marked.FirstOrDefault(IsOnWrongDisk) is { } misplaced)
         {
             await guest.Orders.RunAsync("stop");
+            Work.HasStoppedGuest = true;
             throw Refusal.Damaged($"volume {misplaced.Name} was attached on top of the wrong disk of guest '{guest.Name}' instead of its "
                 + "parent, so the guest has been paused. Terminate it, revert to this snapshot, and correct its configuration.");
         }

@@ -1,0 +1,49 @@
+namespace OvirtSpm.Contracts;
+
+/// <summary>The commands of libvirt and QEMU that messages advise, if they change data or a definition. Each is in quotes.</summary>
+/// <remarks>Sources: virsh(1) and virt-xml(1) of Debian 12, and qemu-img(1) 7.2.</remarks>
+static class Advice
+{
+    /// <summary>Merges a running guest's external snapshot into the image directly below it.</summary>
+    /// <remarks>
+    /// Without --shallow, libvirt commits into the bottom of the chain, which may be a template. The file selects the disk instead of
+    /// its target, so that a repeated command fails and does not go on to merge the pool's own volume.
+    /// </remarks>
+    /// <param name="file">The snapshot's file; null if it is unknown.</param>
+    public static string MergeExternalSnapshot(string? guest, string? file) =>
+        $"'virsh blockcommit {Shell.Word(guest ?? "GUEST")} {Shell.Word(file ?? "SNAPSHOT-FILE")} --active --shallow --pivot --delete'";
+
+    /// <summary>The same for a stopped guest. qemu-img commits into the image directly below.</summary>
+    public static string CommitFile(string file) => $"'qemu-img commit -f qcow2 {Shell.Word(file)}'";
+
+    public static string RepairImage(string file) => $"'qemu-img check -f qcow2 -r all {Shell.Word(file)}'";
+
+    /// <remarks>Without --security-info, the definition would lose the passwords of its displays.</remarks>
+    public static string MakePersistent(Guid uuid) => $"'virsh dumpxml {uuid} --security-info | virsh define /dev/stdin'";
+
+    /// <remarks>Without these options, libvirt refuses a guest with an NVRAM, and deletes the state of a TPM.</remarks>
+    public static string Undefine(string guest) => $"'virsh undefine {Shell.Word(guest)} --keep-nvram --keep-tpm'";
+
+    public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Word(guest)}'";
+
+    /// <remarks>Without --config, virsh fails for a stopped guest.</remarks>
+    public static string RemoveDrive(string guest, string target) =>
+        $"'virsh detach-disk {Shell.Word(guest)} {Shell.Word(target)} --config'";
+
+    /// <remarks>Without a unit, virsh takes the size for KiB.</remarks>
+    public static string Resize(Guid uuid, string target, long sizeBytes) =>
+        $"'virsh blockresize {uuid} {Shell.Word(target)} {sizeBytes}B'";
+
+    /// <remarks>Without --metadata, libvirt would also change the images.</remarks>
+    /// <param name="kind"><c>snapshot</c> or <c>checkpoint</c>.</param>
+    public static string Forget(string kind, string guest, string name) =>
+        $"'virsh {kind}-delete {Shell.Word(guest)} {Shell.Word(name)} --metadata'";
+
+    public static string Rename(string guest) => $"'virsh domrename {Shell.Word(guest)} NAME'";
+
+    public static string EnableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)}'";
+
+    public static string DisableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)} --disable'";
+
+    public static string SetGenerationId(string guest, Guid uuid) => $"'virt-xml {Shell.Word(guest)} --edit --metadata genid={uuid}'";
+}
