@@ -126,10 +126,12 @@ make_package() {
 }
 
 # guides DIRECTORY: installs the guides and the alerts that refer to them. A link into the source tree becomes plain text.
+# Copies of the alerts of version 1.2.0 refer to docs/troubleshooting.md.
 guides() {
     cp -r "$root/README.md" "$root/docs" "$1/" &&
         sed -i -E 's,\[([^]]+)\]\((tests/[^)#]+|[A-Z]+\.md)[^)]*\),\1 (\2 in the source),g' "$1/README.md" &&
         sed -i -E 's,\[([^]]+)\]\(\.\./\.\./([^)#]+)[^)]*\),\1 (\2 in the source),g' "$1"/docs/*/*.md &&
+        ln -s reference/troubleshooting.md "$1/docs/troubleshooting.md" &&
         sed 's| docs/| /usr/share/doc/ovirt-spm/docs/|' "$root/docker/alerts.yml" >"$1/examples/alerts.yml"
 }
 

@@ -23,6 +23,11 @@ public sealed record BackupRunReply(string Selection, string Directory, IReadOnl
     public bool? HasSucceeded { get; init; }
 }
 
+/// <summary>The start of one <c>spm backup create --auto</c>. It counts as failed unless a <c>BackupRunReply</c> ends it.</summary>
+/// <param name="Selection"><c>--all</c>, or the guest or the disks that the command named.</param>
+/// <param name="Process">The command's process id, its start time in clock ticks, and the boot id of its machine.</param>
+public sealed record BackupStart(string Selection, string Directory, string? Process = null);
+
 /// <summary>A directory that backups were written to, so that the next backup can tell it from an empty mount point.</summary>
 /// <param name="Machine">The host name of the client, to which the paths refer.</param>
 /// <param name="Marker">The name of the directory's marker file; null if it has only manual backups.</param>

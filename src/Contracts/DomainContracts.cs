@@ -47,6 +47,11 @@ public sealed record CheckReport(bool Ok, IReadOnlyList<Finding> Findings);
 /// <param name="Place">The object that was checked, such as <c>metadata</c>, <c>leases</c> or <c>volume</c>.</param>
 public sealed record Finding(bool Ok, string Place, string Text)
 {
+    /// <summary>Set for something that needs attention, but does not fail the check.</summary>
+    public bool? IsNote { get; init; }
+
+    public static Finding Note(string place, string text) => new(true, place, text) { IsNote = true };
+
     public static Finding Fine(string place, string text) => new(true, place, text);
 
     public static Finding Wrong(string place, string text) => new(false, place, text);

@@ -9,7 +9,8 @@ namespace OvirtSpm.Contracts;
 /// <c>ample</c>, <c>low</c>, <c>soon</c>, <c>reserve</c> or <c>full</c>; null if the responder does not monitor the space.
 /// </param>
 /// <param name="SecondsToFull">
-/// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated.
+/// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated,
+/// or while all volumes on a LUN fit at their maximum.
 /// </param>
 /// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters.</param>
 /// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>

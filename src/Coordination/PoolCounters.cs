@@ -37,8 +37,13 @@ sealed class PoolCounters
     /// <summary>Called after a fence agent has run, with whether the host is fenced and a description of the result.</summary>
     public Action<bool, string>? OnFence { get; init; }
 
-    /// <summary>Called after each commit and each scrub with the group, and the bytes allocated to guests so far.</summary>
-    public Action<VolumeGroup, long>? OnGroup { get; init; }
+    /// <summary>The provisioned space when the status was last read. Summing it up for each commit would delay the extends.</summary>
+    public long PromisedBytes { get; set; } = long.MaxValue;
+
+    /// <summary>
+    /// Called after each commit and each scrub with the group, the bytes allocated to guests so far, and <see cref="PromisedBytes"/>.
+    /// </summary>
+    public Action<VolumeGroup, long, long>? OnGroup { get; init; }
 
     public void Committed(int requestCount, TimeSpan duration)
     {
@@ -69,7 +74,7 @@ sealed class PoolCounters
         OnExtendRefused?.Invoke(request, why);
     }
 
-    public void ReportGroup(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes));
+    public void ReportGroup(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes), PromisedBytes);
 
     public void AllocatedToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
 

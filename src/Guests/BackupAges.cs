@@ -10,16 +10,18 @@ sealed class BackupAges : IBackupAges
     const int MaxLocations = 200, MaxRuns = 200, LongestError = 600;
 
     readonly Lock gate = new();
-    readonly string path, locations, runsFile;
+    readonly string path, locations, runsFile, begunFile;
     readonly TimeProvider clock;
     List<BackupAgeReply>? ages;
     List<BackupRunReply>? runs;
+    List<BegunBackup>? begun;
 
     public BackupAges(string state, Guid domain, Meter meter, TimeProvider clock)
     {
         (path, this.clock) = (Path.GetFullPath(Path.Combine(state, $"backups-{domain}.json")), clock);
         locations = Path.GetFullPath(Path.Combine(state, $"backup-locations-{domain}.json"));
         runsFile = Path.GetFullPath(Path.Combine(state, $"backup-runs-{domain}.json"));
+        begunFile = Path.GetFullPath(Path.Combine(state, $"backups-begun-{domain}.json"));
         // Use the absolute difference: a future time comes from a wrong clock, and must not silence the alert.
         meter.CreateObservableGauge("spm_backup_age_seconds", () => Read<BackupAgeReply>(path).ConvertAll(one => new Measurement<double>(
                 Math.Floor((clock.GetUtcNow() - one.Since).Duration().TotalSeconds),
@@ -45,12 +47,17 @@ sealed class BackupAges : IBackupAges
         {
             lock (gate)
             {
-                return runs ??= Read<BackupRunReply>(runsFile);
+                RecordAbandonedRuns();
+                return EndedRuns;
             }
         }
     }
 
     public IReadOnlyList<BackupLocation> Locations => Read<BackupLocation>(locations);
+
+    List<BackupRunReply> EndedRuns => runs ??= Read<BackupRunReply>(runsFile);
+
+    List<BegunBackup> Begun => begun ??= Read<BegunBackup>(begunFile);
 
     public IReadOnlyList<BackupAgeReply> Record(BackupReport report, IReadOnlyList<VolumeReply> volumes)
     {
@@ -63,9 +70,21 @@ sealed class BackupAges : IBackupAges
             var hasBackup = report.Succeeded || report.Since is not null;
             var reported = (report.Disks ?? []).Select(disk =>
                 new BackupAgeReply(disk, report.Since ?? clock.GetUtcNow()) { NeverSucceeded = hasBackup ? null : true });
+            // Another directory may have an older backup than the one that this host knows.
+            var newer = known.Where(age => age.NeverSucceeded != true && age.Since > report.Since && age.Since <= clock.GetUtcNow());
             // The first entry of each disk wins.
-            return ages = Write(path, (hasBackup ? reported.Concat(known) : known.Concat(reported))
+            return ages = Write(path, (hasBackup ? newer.Concat(reported).Concat(known) : known.Concat(reported))
                 .IntersectBy(disks.Except(report.Excluded ? report.Disks ?? [] : []), age => age.Disk).ToList());
+        }
+    }
+
+    public void Begin(BackupStart start)
+    {
+        lock (gate)
+        {
+            RecordAbandonedRuns();
+            begun = [.. Begun.Prepend(BegunBackup.Of(start, clock.GetUtcNow())).Take(MaxRuns)];
+            Write(begunFile, begun);
         }
     }
 
@@ -75,7 +94,8 @@ sealed class BackupAges : IBackupAges
 
         lock (gate)
         {
-            var kept = Runs.Where(other => !IsSameJob(other));
+            var before = EndedRuns.Find(IsSameJob);
+            var kept = EndedRuns.Where(other => !IsSameJob(other));
             if (run.Error is null)
             {
                 // A job that has never worked was probably mistyped, and this run is its correction.
@@ -88,11 +108,19 @@ sealed class BackupAges : IBackupAges
                 Error = run.Error is { Length: > LongestError } error
                     ? $"{string.Concat(error.EnumerateRunes().Take(LongestError))}…" : run.Error,
                 Ended = clock.GetUtcNow(),
-                HasSucceeded = run.Error is null || Runs.Any(other => IsSameJob(other) && other.HasSucceeded == true),
+                HasSucceeded = run.Error is null || before?.HasSucceeded == true,
+                // A failure that the command did not report itself comes without its options.
+                Excluded = run.Excluded ?? (run.Error is null ? null : before?.Excluded),
             };
             // A full state directory must not hide the failure.
             runs = [.. kept.Prepend(stored).Take(MaxRuns)];
-            return Write(runsFile, runs);
+            var hadBegun = Begun.RemoveAll(one => one.Selection == run.Selection && one.Directory == run.Directory) > 0;
+            Write(runsFile, runs);
+            if (hadBegun)
+            {
+                Write(begunFile, Begun);
+            }
+            return runs;
         }
     }
 
@@ -105,6 +133,25 @@ sealed class BackupAges : IBackupAges
         lock (gate)
         {
             return Write(locations, Locations.Prepend(location).DistinctBy(one => (one.Machine, one.Path)).Take(MaxLocations).ToList());
+        }
+    }
+
+    void RecordAbandonedRuns()
+    {
+        foreach (var run in Begun.ToList())
+        {
+            if (run.Failure(clock.GetUtcNow()) is not { } failure)
+            {
+                continue;
+            }
+            try
+            {
+                Record(new BackupRunReply(run.Selection, run.Directory, Error: failure));
+            }
+            catch (Exception unsaved) when (unsaved is IOException or UnauthorizedAccessException)
+            {
+                // The failure is shown from memory, and a restarted node finds it again.
+            }
         }
     }
 

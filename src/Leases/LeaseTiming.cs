@@ -48,6 +48,9 @@ public sealed record LeaseTiming
     /// <summary>2 T from one renewal to the next; <see cref="RenewalPause"/> comes on top.</summary>
     public TimeSpan RenewalInterval => 2 * IoTimeout;
 
+    /// <summary>4 T + 2 s: a host without a renewal for this long is late. An observer may see each one an interval later.</summary>
+    public static TimeSpan LateAfter(TimeSpan ioTimeout) => (4 * ioTimeout) + TimeSpan.FromSeconds(2);
+
     /// <summary>8 T: how long a renewal permits writes, counted from before it was issued.</summary>
     public TimeSpan Expiry => ExpiryOf(IoTimeout);
 

@@ -53,11 +53,18 @@ static class Output
         {
             foreach (var line in report.Findings)
             {
-                Console.Out.WriteLine($"{(line.Ok ? "ok    " : "WRONG ")} {line.Place}: {line.Text}");
+                Console.Out.WriteLine($"{LabelOf(line),-6} {line.Place}: {line.Text}");
             }
         }
         return report.Ok ? 0 : 1;
     }
+
+    static string LabelOf(Finding finding) => finding switch
+    {
+        { Ok: false } => "WRONG",
+        { IsNote: true } => "note",
+        _ => "ok",
+    };
 
     public static void WriteTable(string[] columns, IEnumerable<string[]> rows)
     {

@@ -43,11 +43,14 @@ sealed class TestNode : INodeService
         Channels = new NodeChannels(this, onOtherHost, memory => SharesMemory ? SharedMemory.TryOpen(memory) : null, TimeProvider.System);
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => new([])), Channels = Channels,
+            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains), Channels = Channels,
         });
     }
 
     public string Url { get; }
+
+    /// <summary>The domains of this node's host, as far as its API knows them.</summary>
+    public DomainSet Domains { get; set; } = new([]);
 
     public string HostName { get; set; } = Name;
 

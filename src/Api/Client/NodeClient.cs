@@ -311,6 +311,9 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     public Task<IReadOnlyList<BackupRunReply>> BackupRunsAsync() =>
         SendAsync<IReadOnlyList<BackupRunReply>>(HttpMethod.Get, "v1/backup-runs");
 
+    public Task<BackupRunReply[]> BeginAsync(BackupStart start) =>
+        SendAsync<BackupRunReply[]>(HttpMethod.Post, "v1/backup-runs/begin", start);
+
     public Task<BackupRunReply[]> RecordAsync(BackupRunReply run) => SendAsync<BackupRunReply[]>(HttpMethod.Post, "v1/backup-runs", run);
 
     public Task<BackupLocation[]> BackupLocationsAsync() => SendAsync<BackupLocation[]>(HttpMethod.Get, "v1/backup-locations");

@@ -22,6 +22,8 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
         };
     }
 
+    public Task<StatusReply> StatusAsync(string url) => clients.At(url).StatusAsync();
+
     public ValueTask DisposeAsync() => clients.DisposeAsync();
 
     /// <returns>An empty list from a host whose release lacks the route.</returns>

@@ -1,22 +1,38 @@
-using System.IO.Enumeration;
-
 namespace OvirtSpm.Api.Health;
 
 /// <summary>Automatic backups that have failed, are overdue, or do not cover a running guest.</summary>
 static class BackupProblems
 {
-    const string Rerun = "systemctl start spm-backup";
+    const string Rerun = "systemctl start spm-backup", Configure = "systemctl edit spm-backup.service";
 
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
-        // A host that is away may have the newest backup of any disk.
         if (pool.Disks is not { } disks || pool.IsIncomplete)
         {
             return Failed(pool);
         }
         var newest = NewestBackups(pool, disks);
-        return newest.Count == 0 ? Failed(pool) : [.. Failed(pool), .. Overdue(pool, disks, newest), .. Missing(pool, disks, newest)];
+        if (newest.Count == 0)
+        {
+            return Failed(pool);
+        }
+        IEnumerable<ProblemReply> lacking = [.. Overdue(pool, disks, newest), .. Missing(pool, disks, newest)];
+        if (RecentlyAbsent(pool) is [_, ..] absent)
+        {
+            lacking = lacking.Select(problem => problem with
+            {
+                Severity = Severity.Note, Text = $"unless the absent {Words.Named("host", absent)} took a backup, {problem.Text}",
+            });
+        }
+        return [.. Failed(pool), .. lacking];
     }
+
+    /// <summary>A host that is away may have the newest backup of any disk.</summary>
+    public static bool AreUncertain(PoolState pool) => pool.IsIncomplete || RecentlyAbsent(pool) is not [];
+
+    /// <summary>The backups of a host that has been away for longer would be overdue anyway.</summary>
+    static List<string> RecentlyAbsent(PoolState pool) =>
+        [.. pool.Absent.Where(host => host.SinceSeconds < BackupRunReply.Period.TotalSeconds).Select(host => host.Name)];
 
     static IEnumerable<ProblemReply> Failed(PoolState pool) =>
         from report in pool.Reports
@@ -53,36 +69,48 @@ static class BackupProblems
 
     static IEnumerable<ProblemReply> Overdue(PoolState pool, DiskIndex disks, Dictionary<string, (BackupAgeReply Age, string Host)> newest)
     {
-        var guests = pool.Reports.SelectMany(report => report.Guests)
-            .SelectMany(guest => guest.Disks, (guest, disk) => (disk.Volume, guest.Name))
-            .ToLookup(one => one.Volume, one => one.Name);
-        var patterns = ExcludedPatterns(pool);
+        var users = (
+            from report in pool.Reports
+            from guest in report.Guests
+            from disk in guest.Disks
+            select (disk.Volume, Guest: guest.Name, Host: report.Status.Name)).ToLookup(one => one.Volume);
+        var exclusions = new BackupExclusions(pool);
         var overdue = newest.Where(one => (pool.Now - one.Value.Age.Since).Duration() > BackupRunReply.Period)
-            .Where(one => !IsExcluded(disks.Find(one.Key)!, guests[one.Key], patterns)).ToList();
+            .Where(one => !exclusions.Cover(disks.Find(one.Key)!, users[one.Key].Select(user => user.Guest), one.Value.Age)).ToList();
         if (overdue is [])
         {
             yield break;
         }
         var names = overdue.ConvertAll(one => DiskIndex.NameOf(disks.Find(one.Key)!));
-        List<string> hosts = [.. overdue.Select(one => one.Value.Host).Distinct()];
+        // The next backup is due where the disk's guest runs now.
+        List<string> hosts = [.. overdue.Select(one => users[one.Key].Select(user => user.Host).FirstOrDefault(one.Value.Host)).Distinct()];
         var since = Words.Time(overdue.Max(one => one.Value.Age.Since));
+        var isSetUp = pool.Reports.Exists(report => hosts.Contains(report.Status.Name) && HasNightlyBackup(report));
+        var remedy = isSetUp ? $"Check the nightly backup on {Words.Names(hosts)}" : SetUp(pool, Words.Names(hosts));
+        var forget = string.Join(' ', names.Take(Words.MostNames).Select(name => Shell.Word(name)).Prepend("spm backup forget"));
         yield return new(ProblemCode.BackupOverdue, Severity.Warning, "a backup is overdue",
-            $"there is no backup of {Words.Named("disk", names)} since {since}. Check the nightly backup on {Words.Names(hosts)}", Rerun)
+            $"there is no backup of {Words.Named("disk", names)} since {since}. {remedy}. If none is needed, run '{forget}'",
+            isSetUp ? Rerun : Configure)
         {
-            Hosts = hosts, Disks = names, Guests = [.. overdue.SelectMany(one => guests[one.Key]).Distinct()],
+            Hosts = hosts, Disks = names, Guests = [.. overdue.SelectMany(one => users[one.Key], (_, user) => user.Guest).Distinct()],
         };
     }
 
     static IEnumerable<ProblemReply> Missing(PoolState pool, DiskIndex disks, Dictionary<string, (BackupAgeReply Age, string Host)> newest)
     {
-        var patterns = ExcludedPatterns(pool);
+        // Backups of single disks do not show that all guests are meant to have one.
+        if (!pool.Reports.Exists(HasNightlyBackup))
+        {
+            yield break;
+        }
+        var exclusions = new BackupExclusions(pool);
         foreach (var report in pool.Reports.Where(report => !WillBackUpAll(report, pool)))
         {
             var readOnly = report.Status.Active.Where(active => active.ReadOnly).Select(active => active.Volume).ToHashSet();
             var uncovered = (
                 from guest in report.Guests
                 from top in guest.Disks.Select(disk => disks.Find(disk.Volume)).OfType<VolumeReply>()
-                where !newest.ContainsKey(top.Volume) && !readOnly.Contains(top.Volume) && !IsExcluded(top, [guest.Name], patterns)
+                where !newest.ContainsKey(top.Volume) && !readOnly.Contains(top.Volume) && !exclusions.Cover(top, [guest.Name], null)
                 select (Guest: guest.Name, Disk: DiskIndex.NameOf(top))).ToList();
             if (uncovered is [])
             {
@@ -91,25 +119,27 @@ static class BackupProblems
             var host = report.Status.Name;
             List<string> guests = [.. uncovered.Select(one => one.Guest).Distinct()];
             yield return new(ProblemCode.BackupMissing, Severity.Warning, $"guests on '{host}' have no backup",
-                $"the pool has automatic backups, but none of {Words.Named("guest", guests)} on '{host}'. Enable the nightly backup there",
-                "systemctl enable --now spm-backup.timer")
+                $"the pool has automatic backups, but none of {Words.Named("guest", guests)} on '{host}'. {SetUp(pool, $"'{host}'")}. "
+                + "If the pool needs none any more, run 'spm backup forget --all'", Configure)
             {
                 Hosts = [host], Guests = guests, Disks = [.. uncovered.Select(one => one.Disk).Distinct()],
             };
         }
     }
 
-    /// <summary>The host's next run will cover a new guest. Releases before 1.3.0 record backups, but no runs.</summary>
+    static string SetUp(PoolState pool, string hosts)
+    {
+        var last = pool.Reports.SelectMany(report => report.BackupRuns).Where(run => run.HasSucceeded == true).MaxBy(run => run.Ended);
+        return $"Set up the nightly backup on {hosts}: set DIRECTORY{(last is null ? "" : $" to {last.Directory}")} with '{Configure}', "
+            + $"take the first backup with '{Rerun}', and run 'systemctl enable --now spm-backup.timer'";
+    }
+
+    /// <summary>Releases before 1.3.0 record backups, but no runs.</summary>
+    static bool HasNightlyBackup(HostReport report) =>
+        report.BackupRuns is [] ? report.Backups is not [] : report.BackupRuns.Any(run => run.Selection == BackupRunReply.All);
+
+    /// <summary>The host's next run will cover a new guest.</summary>
     static bool WillBackUpAll(HostReport report, PoolState pool) =>
         report.BackupRuns is [] ? report.Backups is not []
             : report.BackupRuns.Any(run => run.Selection == BackupRunReply.All && IsRecent(run, pool));
-
-    static List<string> ExcludedPatterns(PoolState pool) =>
-        [.. pool.Reports.SelectMany(report => report.BackupRuns).SelectMany(run => run.Excluded ?? []).Distinct()];
-
-    static bool IsExcluded(VolumeReply top, IEnumerable<string> guests, List<string> patterns)
-    {
-        string?[] names = [top.Alias, top.Volume, top.Disk, .. guests];
-        return patterns.Exists(pattern => names.Any(name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false)));
-    }
 }

@@ -27,8 +27,17 @@ static partial class EarlierWarnings
     public static List<WarningReply> Convert(StatusReply status)
     {
         var warnings = status.Ranked ?? [.. status.Warnings.Select(text => new WarningReply(WarningReply.Care, text))];
-        return [.. warnings.Select(warning => warning.Volumes is null ? Convert(warning) : warning)];
+        var converted = warnings.Select(warning => warning.Volumes is null ? Convert(warning) : warning);
+        return [.. converted.Where(warning => warning.Code != ProblemCode.Space || !WarnsOnlyOfForecast(status))];
     }
+
+    /// <summary>An SPM up to version 1.3.0 forecasts a full LUN even if all volumes fit at their maximum.</summary>
+    public static bool HasVoidForecast(StatusReply status) =>
+        status is { Kind: "block", Space: { } space } && space.PromisedBytes <= space.SizeBytes - space.UnseenBytes;
+
+    static bool WarnsOnlyOfForecast(StatusReply status) =>
+        status.Space is { Level: "soon" } space && HasVoidForecast(status)
+        && 100.0 * (space.SizeBytes - space.FreeBytes) / space.SizeBytes < space.WarnPercent;
 
     static WarningReply Convert(WarningReply warning)
     {

@@ -32,7 +32,8 @@ sealed class HealthWatch(
 
     public async Task StepAsync()
     {
-        var state = MayReport(pool.Own()) ? await survey.ReadAsync() : null;
+        var own = pool.Own();
+        var state = MayReport(own) && !await DefersAsync(own) ? await survey.ReadAsync() : null;
         if (state is null || ReporterOf(state) != state.Own.Status.HostId)
         {
             Resign();
@@ -46,7 +47,7 @@ sealed class HealthWatch(
             announcements.Adopt(await ReadMarksAsync());
             hasAdopted = true;
         }
-        foreach (var announcement in announcements.Step(Last, state.IsIncomplete, clock.GetElapsedTime(0)))
+        foreach (var announcement in announcements.Step(Last, state, clock.GetElapsedTime(0)))
         {
             await AnnounceAsync(announcement);
         }
@@ -55,7 +56,7 @@ sealed class HealthWatch(
     static bool MayReport(HostReport own)
     {
         var status = own.Status;
-        if (PoolState.ConditionOf(status) == HostCondition.Restarting)
+        if (!IsAble(status))
         {
             return false;
         }
@@ -63,9 +64,42 @@ sealed class HealthWatch(
             || PoolState.IsSpmLate(status);
     }
 
+    /// <summary>Finds a host that reports instead. Otherwise every host would survey every other while the SPM is late.</summary>
+    async Task<bool> DefersAsync(HostReport own)
+    {
+        if (own.Leads || Last is not null)
+        {
+            return false;
+        }
+        var (self, spm) = (own.Status.HostId, own.Status.LeaderId);
+        var rivals = pool.KnownHosts().Where(HostAnswer.MayAnswer).Where(host => host.HostId != self);
+        foreach (var host in rivals.Where(host => host.HostId < self || host.HostId == spm).OrderBy(host => host.HostId))
+        {
+            if (await StatusOfAsync(host) is { } status && IsAble(status) && (host.HostId < self || HostReport.IsLeading(status)))
+            {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    async Task<StatusReply?> StatusOfAsync(HostReply host)
+    {
+        try
+        {
+            return await pool.StatusAsync(host).WaitAsync(HostAnswer.Timeout, clock);
+        }
+        catch (Exception silent) when (silent is Refusal or TimeoutException)
+        {
+            return null;
+        }
+    }
+
+    static bool IsAble(StatusReply status) => PoolState.ConditionOf(status) != HostCondition.Restarting;
+
     static int ReporterOf(PoolState state)
     {
-        var able = state.Reports.FindAll(report => PoolState.ConditionOf(report.Status) != HostCondition.Restarting);
+        var able = state.Reports.FindAll(report => IsAble(report.Status));
         return (able.Find(report => report.Leads) ?? able.MinBy(report => report.Status.HostId) ?? state.Own).Status.HostId;
     }
 
@@ -94,6 +128,11 @@ sealed class HealthWatch(
     async Task AnnounceAsync(Announcement announcement)
     {
         var mark = announcement.Mark;
+        if (mark.Severity == Severity.Note)
+        {
+            record(PoolEvent.Of(EventKind.Health, $"{mark.Code} has ended, but a related problem lasts") with { Problem = mark });
+            return;
+        }
         var titles = string.Join("; ", announcement.Problems.Select(problem => problem.Title).Distinct().Take(3));
         var text = mark.Severity == Severity.Ok ? $"{mark.Code} has ended" : $"{mark.Code} ({mark.Severity}): {titles}";
         var failures = await notify(announcement);

@@ -16,10 +16,12 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <summary>The host is silent because it or this host has just joined, and the other does not accept its key yet.</summary>
     public bool IsJoining { get; init; }
 
+    public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Kind: "node", Url.Length: > 0 };
+
     /// <returns>Null for a host that is not queried, because it has no running node.</returns>
     public static async Task<HostAnswer?> AskAsync(IPoolSource pool, HostReply host, TimeProvider clock)
     {
-        if (host is not { State: "live" or "unknown", Kind: "node", Url.Length: > 0 })
+        if (!MayAnswer(host))
         {
             return null;
         }

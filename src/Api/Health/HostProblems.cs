@@ -6,10 +6,13 @@ static class HostProblems
     /// <summary>Event times and the expiry of tokens depend on each host's own clock.</summary>
     static readonly TimeSpan ClockLimit = TimeSpan.FromSeconds(5);
 
+    /// <summary>A host that is stopped for longer, without maintenance mode, has not returned from a reboot.</summary>
+    static readonly TimeSpan RebootLimit = TimeSpan.FromMinutes(15);
+
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
         var failedSpm = SpmProblems.FailedSpm(pool);
-        List<ProblemReply?> problems = [.. WithoutHostId(pool), Versions(pool)];
+        List<ProblemReply?> problems = [.. WithoutHostId(pool), Versions(pool), Joining(pool)];
         foreach (var host in pool.Members)
         {
             var problem = pool.ConditionOf(host) switch
@@ -18,10 +21,11 @@ static class HostProblems
                 HostCondition.Stopped => Stopped(pool, host),
                 HostCondition.Restarting => Restarting(pool, host),
                 HostCondition.Silent when host != failedSpm => Silent(pool, host),
-                HostCondition.Running => Clock(pool, host) ?? InMaintenance(host),
+                HostCondition.Running => Clock(pool, host),
                 _ => null,
             };
-            problems.Add(problem is null ? null : problem with { Hosts = [host.Name] });
+            problems.Add(problem is null ? null : problem with { Hosts = [pool.NameOf(host)] });
+            problems.Add(InMaintenance(host));
         }
         return problems.OfType<ProblemReply>();
     }
@@ -55,13 +59,17 @@ static class HostProblems
         return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, command) { Disks = disks };
     }
 
-    static ProblemReply? Stopped(PoolState pool, HostReply host)
+    static ProblemReply Stopped(PoolState pool, HostReply host)
     {
+        var title = $"the node of '{host.Name}' is stopped";
         if (pool.Disks?.ActiveOn(host.HostId) is not [_, ..] disks)
         {
-            return null;
+            var isExpected = host.Maintenance || host.SinceSeconds < RebootLimit.TotalSeconds;
+            var forget = $"spm host forget {Shell.Word(host.Name)}";
+            return new(ProblemCode.NodeStopped, isExpected ? Severity.Note : Severity.Warning, title,
+                $"{title}, or waits for its storage. Boot the host, and check 'systemctl status spm-node' there. If it is gone for good, "
+                + $"run '{forget}'", forget);
         }
-        var title = $"the node of '{host.Name}' is stopped";
         var consequence = pool.Own.Status.Kind == "file" ? "its guests are not watched" : "its disks cannot grow";
         return new(ProblemCode.NodeStopped, Severity.Warning, title,
             $"{title}, and has {Words.Named("disk", disks)} in use. Until it is started, {consequence}", "systemctl start spm-node")
@@ -73,10 +81,27 @@ static class HostProblems
     static ProblemReply Restarting(PoolState pool, HostReply host)
     {
         var isStopped = host.HostId != pool.Own.Status.HostId && host.State == "free";
-        var title = $"the node of '{host.Name}' {(isStopped ? "has just stopped" : "is restarting")}";
+        var title = $"the node of '{pool.NameOf(host)}' {(isStopped ? "has just stopped" : "is restarting")}";
         var disks = pool.Disks?.ActiveOn(host.HostId) ?? [];
         var text = disks is [] ? title : $"{title}, and has {Words.Named("disk", disks)} in use";
         return new(ProblemCode.Restarting, Severity.Note, title, text, "spm host list") { Disks = disks };
+    }
+
+    /// <summary>A starting node is missing from its own list of hosts at first, and has a lease before it has joined.</summary>
+    static ProblemReply? Joining(PoolState pool)
+    {
+        var own = pool.Own.Status;
+        var isStarting = own is { RestartingSeconds: not null, JoinedSeconds: null };
+        if (!isStarting || PoolState.ConditionOf(own) == HostCondition.WithoutHostId)
+        {
+            return null;
+        }
+        if (pool.Members.Any(host => host.HostId == own.HostId && pool.ConditionOf(host) == HostCondition.Restarting))
+        {
+            return null;
+        }
+        var title = $"the node of '{own.Name}' is restarting";
+        return new(ProblemCode.Restarting, Severity.Note, title, title, "spm host list") { Hosts = [own.Name] };
     }
 
     static ProblemReply Silent(PoolState pool, HostReply host)
@@ -102,10 +127,15 @@ static class HostProblems
 
     static ProblemReply? InMaintenance(HostReply host)
     {
+        if (!host.Maintenance)
+        {
+            return null;
+        }
         var title = $"'{host.Name}' is in maintenance mode";
-        return host.Maintenance
-            ? new(ProblemCode.Maintenance, Severity.Note, title, $"{title}, and will not become the SPM", NoSuccessor.Remedy(host.Name))
-            : null;
+        return new(ProblemCode.Maintenance, Severity.Note, title, $"{title}, and will not become the SPM", NoSuccessor.Remedy(host.Name))
+        {
+            Hosts = [host.Name],
+        };
     }
 
     static ProblemReply? Versions(PoolState pool)

@@ -12,8 +12,11 @@ sealed record HostReport(
     public IReadOnlyList<BackupRunReply> BackupRuns { get; init; } = [];
 
     /// <summary>The host is the SPM, or is still handing that role over.</summary>
-    public bool Leads => Status.Role is Leading or "draining";
+    public bool Leads => IsLeading(Status);
 
     /// <summary>The node's warnings, each with its code and its volumes, whichever release it runs.</summary>
     public IReadOnlyList<WarningReply> Warnings => EarlierWarnings.Convert(Status);
+
+    /// <inheritdoc cref="Leads"/>
+    public static bool IsLeading(StatusReply status) => status.Role is Leading or "draining";
 }

@@ -8,4 +8,7 @@ interface IOtherHosts
     /// <param name="url">The host's address, from its host record.</param>
     /// <exception cref="Refusal">The host does not respond.</exception>
     Task<HostReport> AskAsync(string url);
+
+    /// <inheritdoc cref="AskAsync"/>
+    Task<StatusReply> StatusAsync(string url);
 }

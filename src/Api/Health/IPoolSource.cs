@@ -22,4 +22,8 @@ interface IPoolSource
     /// <summary>Queries another host's state; returns null if this node does not query other hosts.</summary>
     /// <exception cref="Refusal">The host does not respond.</exception>
     Task<HostReport?> AskAsync(HostReply host);
+
+    /// <summary>Like <see cref="AskAsync"/>, but with a single request for the host's status.</summary>
+    /// <exception cref="Refusal">The host does not respond.</exception>
+    Task<StatusReply?> StatusAsync(HostReply host);
 }

@@ -1,4 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Leases;
 
 namespace OvirtSpm.Api.Health;
 
@@ -25,6 +26,10 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>The hosts that run a node or have run one.</summary>
     public IEnumerable<HostReply> Members => Hosts.Where(host => host.Kind != "other" && OfflineHostIds.IsListed(host));
 
+    /// <summary>The members that have given no report, or only that of a starting node. What they know is unknown.</summary>
+    public IEnumerable<HostReply> Absent =>
+        Members.Where(host => ConditionOf(host) is not (HostCondition.Running or HostCondition.WithoutHostId));
+
     /// <summary>The time that a node needs to restart, and this one to notice it, or that an election may take.</summary>
     public double GraceSeconds => 30 + (2 * Own.Status.IoTimeoutSeconds);
 
@@ -35,6 +40,16 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>Other hosts accept this node only after their next renewal. Until then, their silence proves nothing.</summary>
     bool IsNewcomer =>
         ConditionOf(Own.Status) == HostCondition.Restarting || Own.Status.JoinedSeconds < (2 * Own.Status.IoTimeoutSeconds) + 5;
+
+    /// <summary>Until a joining host has written its record, it is listed by the name of its lease, which ends with a hash.</summary>
+    public string NameOf(HostReply host)
+    {
+        if (host.HostId == Own.Status.HostId)
+        {
+            return Own.Status.Name;
+        }
+        return host.Url is null && HostIdentity.IsLeaseName(host.Name) ? host.Name[..host.Name.LastIndexOf('.')] : host.Name;
+    }
 
     public HostCondition ConditionOf(HostReply host)
     {
@@ -58,8 +73,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         return answer is null || IsNewcomer ? HostCondition.Running : HostCondition.Silent;
     }
 
-    /// <summary>The SPM renews its lease every 2 T + 0.5 s, and another host may notice that one interval later.</summary>
-    public static bool IsSpmLate(StatusReply status) => status.LeaderSilentSeconds > (4 * status.IoTimeoutSeconds) + 2;
+    public static bool IsSpmLate(StatusReply status) =>
+        status.LeaderSilentSeconds > LeaseTiming.LateAfter(TimeSpan.FromSeconds(status.IoTimeoutSeconds)).TotalSeconds;
 
     public static HostCondition ConditionOf(StatusReply status)
     {

@@ -20,8 +20,7 @@ static class ProblemList
     /// <summary>Whether the verdict depends on the volumes. That of a healthy pool without automatic backups does not.</summary>
     public static bool NeedsDisks(PoolState pool)
     {
-        var hasAbsentHost = pool.Members.Any(host => pool.ConditionOf(host) is not (HostCondition.Running or HostCondition.WithoutHostId));
-        return hasAbsentHost || pool.Reports.Exists(report =>
+        return pool.Absent.Any() || pool.Reports.Exists(report =>
             report.Backups is not []
             || report.Warnings.Any(ConcernsDisks)
             || report.Tasks.Any(task => IsStuck(task, report, pool)));
@@ -61,13 +60,11 @@ static class ProblemList
     /// <summary>This is only a note, because it extrapolates the last five minutes.</summary>
     static IEnumerable<ProblemReply> Forecast(PoolState pool)
     {
-        if (pool.Reports.Find(report => report.Leads)?.Status is not { Space: { Level: "ample", SecondsToFull: { } seconds } space } spm)
+        if (pool.Reports.Find(report => report.Leads)?.Status is not { Space: { Level: "ample", SecondsToFull: { } seconds } } spm)
         {
             yield break;
         }
-        // Only its own disks fill a LUN, so their growth is harmless while all of them fit at their maximum.
-        var mayFill = spm.Kind != "block" || space.PromisedBytes > space.SizeBytes;
-        if (mayFill && TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue)) is { TotalDays: < 7 } left)
+        if (!EarlierWarnings.HasVoidForecast(spm) && TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue)) is { TotalDays: < 7 } left)
         {
             var text = $"the pool will be full in {Words.Duration(left)} at the rate of the last minutes";
             yield return new(ProblemCode.SpaceForecast, Severity.Note, text, text, "spm disk list");

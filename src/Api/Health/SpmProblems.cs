@@ -95,8 +95,12 @@ static class SpmProblems
             return null;
         }
         var names = running.ConvertAll(host => host.Name);
-        return names is [var first, ..] ? (NoSuccessor.Explain(names), NoSuccessor.Remedy(first), names)
-            : (NoSuccessor.Explain([]), "systemctl start spm-node", others.ConvertAll(host => host.Name));
+        if (names is [var first, ..])
+        {
+            return (NoSuccessor.Explain(names), NoSuccessor.Remedy(first), names);
+        }
+        var absent = others.ConvertAll(host => host.Name);
+        return ($"{NoSuccessor.Explain([])} on {Words.Names(absent)}", "systemctl start spm-node", absent);
     }
 
     static string[] NameOf(HostReply? host) => host is null ? [] : [host.Name];

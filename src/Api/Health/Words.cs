@@ -3,7 +3,7 @@ namespace OvirtSpm.Api.Health;
 /// <summary>Lists and times in the texts of problems.</summary>
 static class Words
 {
-    const int MostNames = 5;
+    public const int MostNames = 5;
 
     /// <summary>The first few names, in quotes.</summary>
     public static string Names(IReadOnlyList<string> names)

@@ -12,6 +12,11 @@ static class HealthRoutes
         app.MapGet("/v1/health", Role.Viewer, async () => ProblemList.Of(await survey.ReadAsync()));
         app.MapGet("/v1/backup-runs", Role.Viewer, () => node.Backups?.Runs ?? []);
         app.MapPost("/v1/backup-runs", Role.Operator, "report the backup to '{directory}'", (BackupRunReply run) => Record(node, run));
+        app.MapPost("/v1/backup-runs/begin", Role.Operator, "begin the backup to '{directory}'", (BackupStart start) =>
+        {
+            node.Backups?.Begin(start);
+            return node.Backups?.Runs ?? [];
+        });
     }
 
     static IReadOnlyList<BackupRunReply> Record(INodeService node, BackupRunReply run)

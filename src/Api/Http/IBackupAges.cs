@@ -11,6 +11,9 @@ interface IBackupAges
     /// <summary>The last run of each selection and directory, newest first.</summary>
     IReadOnlyList<BackupRunReply> Runs { get; }
 
+    /// <summary>Expects the end of this run. If its process exits first, <see cref="Runs"/> shows it as failed.</summary>
+    void Begin(BackupStart start);
+
     /// <returns>The new <see cref="Runs"/>.</returns>
     IReadOnlyList<BackupRunReply> Record(BackupRunReply run);
 

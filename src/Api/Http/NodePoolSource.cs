@@ -34,8 +34,13 @@ sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService
             return null;
         }
         var report = await others.AskAsync(host.Url!);
-        // Nodes without --listen all advertise the same address.
-        return report.Status.HostId == host.HostId ? report : throw Refusal.Unavailable(
-            $"at {host.Url}, '{report.Status.Name}' responds instead.");
+        return report with { Status = Checked(report.Status, host) };
     }
+
+    public async Task<StatusReply?> StatusAsync(HostReply host) =>
+        others is null ? null : Checked(await others.StatusAsync(host.Url!), host);
+
+    /// <summary>Nodes without --listen all advertise the same address.</summary>
+    static StatusReply Checked(StatusReply status, HostReply host) =>
+        status.HostId == host.HostId ? status : throw Refusal.Unavailable($"at {host.Url}, '{status.Name}' responds instead.");
 }

@@ -35,6 +35,12 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>A journaled operation, such as a creation, merge or removal, is in progress. Set only for file domains.</summary>
     public bool IsChanging { get; init; }
 
+    /// <summary>Nothing but the pool's volumes takes its space, as on a LUN, and <see cref="PromisedBytes"/> is known.</summary>
+    public bool HoldsOnlyVolumes { get; init; }
+
+    /// <summary>False while all volumes fit at their maximum, so that their growth is harmless.</summary>
+    public bool CanFill => !HoldsOnlyVolumes || PromisedBytes > SizeBytes - UnseenBytes;
+
     public long AllocatedBytes => SizeBytes - FreeBytes - UnseenBytes;
 
     /// <summary>The space reserved for running guests: whole extents, at most the pool's size.</summary>

@@ -22,10 +22,18 @@ public sealed record SpaceWatch(SpaceLevel Level, double BytesPerSecond, long Al
     private PoolSpace Last { get; init; }
 
     /// <summary>
-    /// The time until the pool is full at the current rate; null if it is not growing, or that would take ten years or more.
+    /// The time until the pool is full at the current rate; null if it is not growing or cannot fill, or that would take
+    /// ten years or more.
     /// </summary>
-    public TimeSpan? TimeToFull(PoolSpace space) =>
-        BytesPerSecond > 0 && space.FreeBytes / BytesPerSecond is var seconds && seconds < TimeSpan.FromDays(3650).TotalSeconds ? TimeSpan.FromSeconds(seconds) : null;
+    public TimeSpan? TimeToFull(PoolSpace space)
+    {
+        if (BytesPerSecond <= 0 || !space.CanFill)
+        {
+            return null;
+        }
+        var seconds = space.FreeBytes / BytesPerSecond;
+        return seconds < TimeSpan.FromDays(3650).TotalSeconds ? TimeSpan.FromSeconds(seconds) : null;
+    }
 
     /// <param name="now">The time on any monotonic clock.</param>
     public SpaceWatch Step(PoolSpace space, TimeSpan now)

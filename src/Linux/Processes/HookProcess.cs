@@ -33,6 +33,7 @@ static class HookProcess
         {
             return "was not run: setsid is missing. Install util-linux.";
         }
+        OomScore.Unprotect(process.Id);
         var errors = new CapturedOutput(process.StandardError, MaxErrorChars);
         _ = new CapturedOutput(process.StandardOutput, mostCharacters: 0);
         using var limit = new CancellationTokenSource(Limit, clock);

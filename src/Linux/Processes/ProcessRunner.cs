@@ -122,9 +122,11 @@ static class ProcessRunner
             {
                 try
                 {
-                    started.SetResult(Start(["setpriv", "--pdeathsig", "KILL", .. command],
+                    var process = Start(["setpriv", "--pdeathsig", "KILL", .. command],
                         why => $"setpriv cannot be started ({why}): install util-linux. Without it {risk}.",
-                        directory, environment, keepInputOpen));
+                        directory, environment, keepInputOpen);
+                    OomScore.Unprotect(process.Id);
+                    started.SetResult(process);
                 }
                 catch (Exception failed)
                 {

@@ -78,7 +78,10 @@ public sealed class NodeMetrics : IDisposable
         Gauge("spm_size_bytes", "By", "Bytes of the pool usable for volumes.", now => now.SizeBytes);
         Gauge("spm_reserve_bytes", "By", "Bytes of the pool reserved for running guests.", now => now.ReserveBytes);
         Gauge("spm_space_full_in_seconds", "s", "Time until the pool is full at the allocation rate of the last minutes; "
-            + "absent while nothing is being allocated.", now => now.SecondsToFull);
+            + "absent while nothing is being allocated, or the pool cannot fill.", now => now.SecondsToFull);
+        Gauge("spm_provisioned_bytes", "By", "Total size of the volumes when fully grown.", now => now.ProvisionedBytes);
+        Gauge("spm_space_can_fill", null, "0 while all volumes on a LUN fit at their maximum, otherwise 1.",
+            now => now.CanFill is { } canFill ? Convert.ToInt32(canFill) : null);
         Gauge("spm_space_level", null, "0 ample, 1 low, 2 soon full, 3 only the reserve is left, 4 full.", now => now.SpaceLevel);
         Gauge("spm_metadata_bytes", "By", "Size of the LVM metadata text of a domain on LUNs.", now => now.MetadataBytes);
         Gauge("spm_metadata_limit_bytes", "By", "Largest size that the LVM metadata text may have.", now => now.MetadataLimitBytes);
@@ -92,6 +95,8 @@ public sealed class NodeMetrics : IDisposable
         Gauge("spm_peers_unreachable", null, "Hosts that are alive on the LUN but unreachable from this host over the network; "
             + "absent without host messaging.", now => now.PeersUnreachable);
         Gauge("spm_watchdog_unsafe", null, "1 without a watchdog: a write already queued may land after the deadline.", now => now.WatchdogUnsafe ? 1 : 0);
+        Gauge("spm_watchdog_timeout_seconds", "s", "The domain's watchdog timeout; 0 if it does without watchdogs.",
+            now => now.WatchdogTimeoutSeconds);
         Gauge("spm_watchdog_armed", null, "1 while the watchdog is armed and resets this host unless fed: "
             + "the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
         meter.CreateObservableGauge("spm_device_paths", ObservePaths, null,

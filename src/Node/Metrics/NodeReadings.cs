@@ -46,6 +46,15 @@ public sealed record NodeReadings(
     public long? MetadataBytes { get; init; }
 
     public long? MetadataLimitBytes { get; init; }
+
+    /// <summary>The total size of the volumes when fully grown; null while unknown.</summary>
+    public long? ProvisionedBytes { get; init; }
+
+    /// <summary>False while all volumes on a LUN fit at their maximum; null while unknown.</summary>
+    public bool? CanFill { get; init; }
+
+    /// <summary>The domain's W, which is 0 if it does without watchdogs; null on local storage.</summary>
+    public double? WatchdogTimeoutSeconds { get; init; }
 }
 
 /// <summary>Paths to one device of the domain.</summary>

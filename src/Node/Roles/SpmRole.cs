@@ -234,7 +234,7 @@ sealed partial class SpmRole(
 
     bool IsRenewalOverdue(LeaderView seen) =>
         membership.Keeper!.Hosts.Find(seen.OwnerId) is { } owner && owner.State != HostState.Free && owner.Generation == seen.Generation
-        && Now - owner.Since > 2 * membership.ControlArea.Timing.RenewalInterval + TimeSpan.FromSeconds(2);
+        && Now - owner.Since > LeaseTiming.LateAfter(membership.ControlArea.Timing.IoTimeout);
 
     bool ShouldCampaign(LeaderView seen, SpmCondition condition)
     {

@@ -189,6 +189,8 @@ static class NodeComposition
         {
             GuestsPaused = node.Guests.PauseWarnings.Count(),
             MetadataBytes = space?.MetadataBytes, MetadataLimitBytes = space?.MetadataLimitBytes,
+            ProvisionedBytes = space?.PromisedBytes, CanFill = space?.CanFill,
+            WatchdogTimeoutSeconds = node.ControlArea.Timing.WatchdogTimeout.TotalSeconds,
         };
     }
 }

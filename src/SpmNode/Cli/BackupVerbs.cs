@@ -171,13 +171,16 @@ static class BackupVerbs
     {
         var (asJson, route) = (parsed.GetValue(json), DomainRoute.Current);
         var coversHost = route is { IsProvisional: true };
-        var run = new BackupRun(ContextOf(parsed, stop), request)
+        var nodes = coversHost ? route!.All : [new DomainNode(route?.Chosen?.Name ?? "", CommonOptions.UrlOf(parsed, url))];
+        var context = ContextOf(parsed, stop);
+        // If this process is stopped or killed from here on, the node reports the run as failed.
+        await new BackupMetric(context).AnnounceAsync(nodes, request);
+        var run = new BackupRun(context, request)
         {
             CoversHost = coversHost,
             Report = request.IsAutomatic ? line => (asJson ? Console.Error : Console.Out).WriteLine(PlainText.Line(line)) : null,
         };
-        var (host, written, failures) =
-            await run.RunAsync(coversHost ? route!.All : [new DomainNode(route?.Chosen?.Name ?? "", CommonOptions.UrlOf(parsed, url))]);
+        var (host, written, failures) = await run.RunAsync(nodes);
         if (request.IsAutomatic && (asJson || (written, failures) is ([], [])))
         {
             Output.Print(asJson, written, $"host '{host}' has no guests to back up");

@@ -25,6 +25,7 @@ static class DoctorVerb
                 var options = NodeSettings.Read(parsed, file);
                 findings.AddRange(await MachineCheck.RunAsync(options, StorageKinds.Find));
                 findings.AddRange(await FenceCheck.RunAsync(options, node));
+                findings.AddRange(MailCheck.Run(HookFolder.DefaultFolder, program => ProcessRunner.Find(program, "/usr/bin")));
             }
             catch (Refusal wrong)
             {

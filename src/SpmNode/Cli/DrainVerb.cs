@@ -16,7 +16,7 @@ static class DrainVerb
             + "guests run. The node continues if the terminal closes; Ctrl-C cancels.") { name, to, speed, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var route = DomainRoute.Current = await DomainList.RouteAsync(parsed, url);
+            var route = DomainRoute.Current = await DomainList.RouteAsync(parsed, url, namesDomain: true);
             var source = route.Get(parsed.GetValue(name)!);
             var request = new DrainDomainRequest(parsed.GetValue(to), LiveOptions.SpeedOf(parsed, speed));
             await using var node = TokenClient.OfUser(source.Url);

@@ -24,13 +24,14 @@ static class HealthVerb
             var namesDomains = false;
             try
             {
-                var route = await DomainList.RouteAsync(parsed, url);
+                var name = parsed.GetValue(only);
+                var route = await DomainList.RouteAsync(parsed, url, namesDomain: name is not null);
                 namesDomains = route.All.Count > 1;
-                health = await ReadAsync(parsed.GetValue(only) is { } name ? [route.Get(name)] : route.All);
+                health = await ReadAsync(name is null ? ChosenByUrl(route, parsed) : [route.Get(name)]);
             }
             catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
             {
-                health = HealthReply.Of([PoolHealth.Unchecked(failed.Message)]);
+                health = HealthReply.Of([PoolHealth.Unchecked(failed, domain: null)]);
             }
             Output.Print(parsed.GetValue(json), health, Describe(health, namesDomains));
             return ExitCodeOf(health.Verdict);
@@ -38,12 +39,19 @@ static class HealthVerb
         return command.In(DomainScope.None);
     }
 
+    /// <summary>A socket belongs to the node of one domain.</summary>
+    static IReadOnlyList<DomainNode> ChosenByUrl(DomainRoute route, ParseResult parsed)
+    {
+        var named = new TypedCommand(parsed, []).Url;
+        return route.All.FirstOrDefault(domain => domain.Local is not null && domain.Url == named) is { } one ? [one] : route.All;
+    }
+
     static async Task<HealthReply> ReadAsync(IReadOnlyList<DomainNode> domains)
     {
         var answers = await DomainQuery.AskAsync(TokenClient.OfUser, domains, PoolHealth.ReadAsync, DomainQuery.HealthTimeout);
         return HealthReply.Of(
             from answer in answers
-            from problem in answer.Value?.Problems ?? [PoolHealth.Unchecked(answer.Domain.Local?.Problem ?? answer.Failure!.Message)]
+            from problem in answer.Value?.Problems ?? [PoolHealth.Unchecked(answer.Failure!, answer.Domain.Local)]
             select problem with { DomainName = answer.Domain.Name });
     }
 

@@ -33,13 +33,15 @@ static class NodeCommands
         {
             await using var node = await At(parsed);
             var status = await node.StatusAsync();
-            var judging = PoolHealth.ReadAsync(node, status);
+            var judging = PoolHealth.ReadBrieflyAsync(node, status);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(status with { Health = await judging });
                 return;
             }
-            var naming = status.Active is [] ? Task.FromResult(VolumeNames.None) : NameLookup.ReadAsync(node);
+            // Scripts take a volume's path from the end of its row.
+            var showsNames = status.Active is not [] && !Console.IsOutputRedirected;
+            var naming = showsNames ? NameLookup.ReadAsync(node) : Task.FromResult(VolumeNames.None);
             if (LocalDomain.Is(status.Kind))
             {
                 Output.WriteTable(["", ""],

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Health;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -17,29 +18,55 @@ static class PoolCheck
             return [Finding.Wrong("node", silent.Message)];
         }
         var problems = (await PoolHealth.ReadAsync(node, status)).Problems;
-        var findings = problems.Select(problem =>
-            new Finding(!PoolHealth.IsWarning(problem, status), PlaceOf(problem), PoolHealth.TextOf(problem, status)));
+        var findings = problems.Select(problem => FindingOf(problem, status)).ToList();
         if (problems.Any(problem => problem.Code == ProblemCode.Unchecked && problem.Hosts.Contains(status.Name)))
         {
             // Further requests would wait for the storage again.
-            return [.. findings];
+            return findings;
         }
         var advice = await ShortPrefixesAsync(node);
         if (LocalDomain.Is(status.Kind))
         {
             return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. advice, .. findings];
         }
-        List<Finding> fine = [];
+        List<Finding> basics = [];
         if (status.LeaseMarginSeconds > 0)
         {
-            fine.Add(Finding.Fine("node", $"'{status.Name}' holds host id {status.HostId}"));
+            basics.Add(Finding.Fine("node", $"'{status.Name}' holds host id {status.HostId}"));
         }
-        if (status.LeaderName is { } spm && problems.All(problem => problem.Code != ProblemCode.NoSpm))
+        else if (!problems.Any(problem => problem.Code == ProblemCode.NoHostId && problem.Hosts.Contains(status.Name)))
         {
-            fine.Add(Finding.Fine("SPM", spm));
+            basics.Add(Finding.Wrong("node", "does not hold its host id. See its log for the cause (journalctl -u spm-node)"));
+        }
+        if (problems.All(problem => problem.Code != ProblemCode.NoSpm))
+        {
+            basics.Add(status.LeaderName is { } spm ? Finding.Fine("SPM", spm) : Finding.Wrong("SPM", "none at the moment"));
         }
         var upgrades = (status.PendingUpgrades ?? []).Select(pending => Finding.Fine("upgrade", pending));
-        return [.. fine, .. findings, .. upgrades, await CountHostsAsync(node, status), .. advice];
+        return [.. basics, .. findings, .. upgrades, await CountHostsAsync(node, status), .. advice];
+    }
+
+    /// <summary>Scripts run the doctor to check one host, so the problems of the others and of backups are only notes.</summary>
+    internal static Finding FindingOf(ProblemReply problem, StatusReply node)
+    {
+        var (place, text) = (PlaceOf(problem), PoolHealth.TextOf(problem, node));
+        return Fails(problem, node) ? Finding.Wrong(place, text) : Finding.Note(place, text);
+    }
+
+    static bool Fails(ProblemReply problem, StatusReply node)
+    {
+        if (problem.Code is ProblemCode.NoSpm or ProblemCode.Versions or ProblemCode.Clock)
+        {
+            return true;
+        }
+        var namesNode = problem.Hosts.Contains(node.Name);
+        if (problem.Code is ProblemCode.NoHostId or ProblemCode.Unchecked)
+        {
+            return namesNode;
+        }
+        // The SPM's warnings about the whole pool name no host.
+        var isOwnWarning = EarlierWarnings.Convert(node).Exists(warning => warning.Code == problem.Code);
+        return isOwnWarning && (namesNode || problem.Hosts is []);
     }
 
     /// <summary>Scripts read these places in the output of <c>--json</c>.</summary>

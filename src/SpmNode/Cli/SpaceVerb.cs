@@ -121,10 +121,18 @@ static class SpaceVerb
             ? (string[][])[["largest disk", SizeText.Format(largest)]] : [],
         .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused"]] : [],
         .. space.Takeover is { } mode ? (string[][])[["takeover", $"{mode}: a silent SPM is deposed within seconds"]] : [],
-        .. space.SecondsToFull is { } seconds && space.BytesPerSecond is { } rate
-            ? (string[][])[["rate", $"{SizeText.Format((long)rate)}/s over the last few minutes: full in about "
-                + $"{TimeSpan.FromSeconds(seconds).TotalHours:0.#} h"]] : [],
+        .. Rate(space),
     ];
+
+    static string[][] Rate(SpaceReply space)
+    {
+        if (space is not ({ SecondsToFull: not null, BytesPerSecond: not null } or { BytesPerSecond: > 0 }))
+        {
+            return [];
+        }
+        var forecast = space.SecondsToFull is { } seconds ? $": full in about {TimeSpan.FromSeconds(seconds).TotalHours:0.#} h" : "";
+        return [["rate", $"{SizeText.Format((long)space.BytesPerSecond.Value)}/s over the last few minutes{forecast}"]];
+    }
 
     /// <param name="level">The space level as the API reports it.</param>
     static string Level(string? level) => level switch

@@ -30,12 +30,28 @@ static class DomainList
     }
 
     /// <summary>All domains of the host that a command names, even if it has only one.</summary>
-    public static async Task<DomainRoute> RouteAsync(ParseResult parsed, Option<string> url)
-    {
-        var (named, host) = (new TypedCommand(parsed, []).Url, HostDomains.Read());
-        return (named?.StartsWith("http", StringComparison.Ordinal) == true ? await DomainRoute.AtAsync(named)
-                : host.All is [] ? null : DomainRoute.Of(host))
+    /// <param name="namesDomain">The command names a domain, which is then looked up on this host even if a socket is given.</param>
+    public static async Task<DomainRoute> RouteAsync(ParseResult parsed, Option<string> url, bool namesDomain = false) =>
+        await FindRouteAsync(new TypedCommand(parsed, []).Url, HostDomains.Read(), namesDomain)
             ?? new([new DomainNode(DomainSet.First, CommonOptions.UrlOf(parsed, url))]);
+
+    /// <returns>Null if the command has a single node, at the address that every other command uses.</returns>
+    static async Task<DomainRoute?> FindRouteAsync(string? named, HostDomains host, bool namesDomain)
+    {
+        if (named?.StartsWith("http", StringComparison.Ordinal) == true)
+        {
+            return await DomainRoute.AtAsync(named);
+        }
+        var isOtherSocket = named is not null && !namesDomain && host.All.All(domain => domain.Url != named);
+        if (host.All is [] || isOtherSocket)
+        {
+            return null;
+        }
+        if (named is null && !host.HasGateway && !host.CanUseSockets)
+        {
+            return null;
+        }
+        return await DomainRoute.OfUserAsync(host);
     }
 
     public static async Task<int> PrintStatusAsync(DomainRoute route, string? on, bool asJson)
@@ -75,8 +91,9 @@ static class DomainList
         }
         var answer = await DomainQuery.AskOneAsync(
             TokenClient.OfUser, route.Get(row.Name).Url, async node => await PoolHealth.ReadAsync(await node.OnAsync(on)),
-            DomainQuery.HealthTimeout);
-        return row with { Status = status with { Health = answer.Value ?? PoolHealth.OfOneNode(status, answer.Failure!.Message) } };
+            DomainQuery.StatusHealthTimeout);
+        var health = answer.Value ?? PoolHealth.OfOneNode(status, PoolHealth.WhyUnread(answer.Failure!));
+        return row with { Status = status with { Health = health } };
     }
 
     /// <remarks>

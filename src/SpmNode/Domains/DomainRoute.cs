@@ -34,6 +34,11 @@ sealed record DomainRoute(IReadOnlyList<DomainNode> All) : DomainSet(All)
 
     public static DomainRoute Of(HostDomains host) => new(host.Nodes.All);
 
+    /// <summary>This host's domains. A user who may not open the nodes' sockets, but may have a token, gets the gateway's.</summary>
+    /// <returns>Null if there is no gateway at the host's address.</returns>
+    public static async Task<DomainRoute?> OfUserAsync(HostDomains host) =>
+        host.HasGateway && !host.CanUseSockets && host.Home.SharedAddress is { } gateway ? await AtAsync(gateway.Url) : Of(host);
+
     /// <returns>Null if there is no gateway at the address.</returns>
     public static async Task<DomainRoute?> AtAsync(string url)
     {

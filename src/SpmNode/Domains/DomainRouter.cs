@@ -89,11 +89,9 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
     {
         if (command.Url is not { } url || isNamed && url.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal))
         {
-            if (host.HasGateway && !Environment.IsPrivilegedProcess && !IsOffline && !host.All.Any(domain => domain.IsRunning)
-                && host.Home.SharedAddress is { } gateway)
+            if (host.HasGateway && !IsOffline)
             {
-                // This user may not open the nodes' sockets, but may have a token.
-                return await DomainRoute.AtAsync(gateway.Url);
+                return await DomainRoute.OfUserAsync(host);
             }
             return host.HasGateway || isNamed && host.All is not [] ? DomainRoute.Of(host) : null;
         }

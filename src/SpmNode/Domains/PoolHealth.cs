@@ -1,4 +1,5 @@
 using OvirtSpm.Api.Health;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;
 
@@ -31,13 +32,37 @@ static class PoolHealth
         }
     }
 
-    public static ProblemReply Unchecked(string why) => new(
-        ProblemCode.Unchecked, Severity.Unknown, "the pool could not be checked", $"the pool could not be checked: {why}",
-        "systemctl status spm-node");
+    /// <summary>For <c>spm status</c>, which must not wait for another host that hangs.</summary>
+    public static async Task<HealthReply> ReadBrieflyAsync(NodeClient node, StatusReply status)
+    {
+        var answers = await DomainQuery.AskAsync([node], (asked, _) => ReadAsync(asked), DomainQuery.StatusHealthTimeout);
+        return answers[0].Value ?? OfOneNode(status, WhyUnread(answers[0].Failure!));
+    }
 
-    /// <summary>Whether <c>status</c> and <c>doctor</c> warn of a problem. They also do for a note about the node that they show.</summary>
-    public static bool IsWarning(ProblemReply problem, StatusReply node) =>
-        problem.Severity != Severity.Note || (problem.Hosts.Contains(node.Name) && problem.Code != ProblemCode.Maintenance);
+    public static string WhyUnread(Refusal failure) =>
+        failure.Code == RefusalCode.Unavailable ? "the verdict did not arrive in time. 'spm health' waits for it" : failure.Message;
+
+    /// <param name="domain">The domain's settings, if the command has used its node's socket.</param>
+    public static ProblemReply Unchecked(Exception failure, HostDomain? domain)
+    {
+        if (failure is Refusal { Code: RefusalCode.Denied } or UnauthorizedAccessException)
+        {
+            const string Grant = "spm access add monitoring --role viewer";
+            return Unchecked($"{failure.Message} As root, create a token with '{Grant}', and pass it in SPM_TOKEN.", Grant);
+        }
+        return Unchecked(domain?.Problem ?? failure.Message, $"systemctl status {Shell.Word(domain?.Unit ?? "spm-node")}");
+    }
+
+    /// <summary>Whether <c>status</c> warns of a problem. It also does for a note about the node that it shows.</summary>
+    public static bool IsWarning(ProblemReply problem, StatusReply node)
+    {
+        if (problem is { Code: ProblemCode.Unchecked, Hosts: [] })
+        {
+            // Only the verdict is missing. The node's own warnings are known.
+            return false;
+        }
+        return problem.Severity != Severity.Note || (problem.Hosts.Contains(node.Name) && problem.Code != ProblemCode.Maintenance);
+    }
 
     /// <summary>Scripts find a node's own warnings by their first words, so the node's status and doctor put no host before them.</summary>
     public static string TextOf(ProblemReply problem, StatusReply node) =>
@@ -46,6 +71,9 @@ static class PoolHealth
     public static HealthReply OfOneNode(StatusReply status, string why)
     {
         var alone = new PoolState(new HostReport(status, [], [], []), [], new Dictionary<int, HostAnswer>(), DateTimeOffset.UtcNow);
-        return HealthReply.Of([.. NodeProblems.Of(alone), Unchecked(why)]);
+        return HealthReply.Of([.. NodeProblems.Of(alone), Unchecked(why, "spm health")]);
     }
+
+    static ProblemReply Unchecked(string why, string command) =>
+        new(ProblemCode.Unchecked, Severity.Unknown, "the pool could not be checked", $"the pool could not be checked: {why}", command);
 }

@@ -30,6 +30,9 @@ sealed partial class HostDomains
     public HostDomain Home => All is [var home, ..] ? home
         : throw Refusal.NotFound("this host has no domain. 'spm init' creates a pool, and 'spm join' adds this host to one.");
 
+    /// <summary>This user is root, or can connect to the socket of a node.</summary>
+    public bool CanUseSockets => Environment.IsPrivilegedProcess || All.Any(domain => domain.IsRunning);
+
     /// <summary>The nodes of <see cref="All"/>.</summary>
     public DomainSet Nodes => new([.. All.Select(domain => new DomainNode(domain.Name, domain.Url, domain))]);
 

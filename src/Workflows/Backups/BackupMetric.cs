@@ -1,3 +1,4 @@
+using OvirtSpm.Guests;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -6,6 +7,24 @@ namespace OvirtSpm.Workflows.Backups;
 sealed class BackupMetric(WorkflowContext context)
 {
     const int DisksPerRequest = 50, LongestText = 1000;
+
+    /// <summary>Lets a node expect the run's end. Only the first that answers does, so that a failure is announced once.</summary>
+    public async Task AnnounceAsync(IReadOnlyList<DomainNode> nodes, BackupRequest request)
+    {
+        if (!request.IsAutomatic)
+        {
+            return;
+        }
+        var start = new BackupStart(SelectionOf(request), DirectoryOf(request.Directory), BegunBackup.OwnProcess);
+        foreach (var domain in nodes)
+        {
+            var answer = await DomainQuery.AskOneAsync(context.Connect, domain.Url, one => one.BeginAsync(start), DomainQuery.ScanTimeout);
+            if (answer.Failure is null)
+            {
+                return;
+            }
+        }
+    }
 
     /// <summary>Starts the clock for new disks, so that one whose backup never succeeds raises the alert too.</summary>
     public async Task BeginAsync(IReadOnlyList<DomainSurvey> domains, BackupSelection selection)
@@ -23,6 +42,12 @@ sealed class BackupMetric(WorkflowContext context)
             context.Warn($"the last backup of '{disk.Name}' is dated {last!.Taken:yyyy-MM-dd HH:mm} UTC. Check its host.");
             await ReportAsync([disk], new(null, Succeeded: false, last.Taken));
         }
+        // The dates of other hosts' backups stay known while those hosts are off. Whole hours keep the requests few.
+        var current = selection.Skipped.Where(one => one is { IsOverdue: false, Last: not null });
+        foreach (var hour in current.GroupBy(one => one.Last!.Taken.UtcTicks / TimeSpan.TicksPerHour, one => one.Disk))
+        {
+            await ReportAsync(hour, new(null, Succeeded: false, new DateTimeOffset(hour.Key * TimeSpan.TicksPerHour, TimeSpan.Zero)));
+        }
     }
 
     public Task SucceedAsync(IEnumerable<BackupDisk> disks) => ReportAsync(disks, new(null, Succeeded: true));
@@ -35,9 +60,7 @@ sealed class BackupMetric(WorkflowContext context)
             return;
         }
         var error = failures is [] ? null : Shorten(string.Join(' ', failures.Select(failure => failure.Message).Distinct()));
-        var named = request.Work.Guest is { } guest ? $"--guest {guest}" : string.Join(' ', request.Work.Disks ?? []);
-        var directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(request.Directory));
-        var run = new BackupRunReply(named == "" ? BackupRunReply.All : Shorten(named), directory, request.Excluded, error);
+        var run = new BackupRunReply(SelectionOf(request), DirectoryOf(request.Directory), request.Excluded, error);
         foreach (var domain in nodes)
         {
             var answer = await DomainQuery.AskOneAsync(context.Connect, domain.Url, node => node.RecordAsync(run), DomainQuery.ScanTimeout);
@@ -47,6 +70,31 @@ sealed class BackupMetric(WorkflowContext context)
             }
         }
     }
+
+    /// <summary>Records that the nightly backup has failed, unless the run has just done so with its own reason.</summary>
+    /// <exception cref="Refusal">No node has taken the report.</exception>
+    public async Task FailAsync(IReadOnlyList<DomainNode> nodes, string directory, string error)
+    {
+        var run = new BackupRunReply(BackupRunReply.All, DirectoryOf(directory), Error: error);
+        var answers = await DomainQuery.AskAsync(context.Connect, nodes, node => node.BackupRunsAsync(), DomainQuery.ScanTimeout);
+        var earlier = answers.SelectMany(answer => answer.Value ?? [])
+            .Where(one => one.Selection == run.Selection && one.Directory == run.Directory);
+        if (earlier.Any(one => one.Error is not null && context.Clock.GetUtcNow() - one.Ended < TimeSpan.FromMinutes(1)))
+        {
+            return;
+        }
+        var first = Array.Find(answers, answer => answer.Failure is null) ?? throw answers[0].Failure!;
+        await using var taker = context.Connect(first.Domain.Url);
+        await taker.RecordAsync(run);
+    }
+
+    static string SelectionOf(BackupRequest request)
+    {
+        var named = request.Work.Guest is { } guest ? $"--guest {guest}" : string.Join(' ', request.Work.Disks ?? []);
+        return named == "" ? BackupRunReply.All : Shorten(named);
+    }
+
+    static string DirectoryOf(string given) => given == "" ? "" : Path.TrimEndingDirectorySeparator(Path.GetFullPath(given));
 
     static string Shorten(string text) => string.Concat(text.EnumerateRunes().Take(LongestText));
 

@@ -44,7 +44,8 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         var task = await StartAsync(caller, context, own, request);
         try
         {
-            return waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
+            task = waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
+            return request is CreateDiskRequest created ? await WarnOfNamesakeAsync(caller, task, created.Name.Trim()) : task;
         }
         catch (OperationCanceledException cancelled)
         {
@@ -66,6 +67,23 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     public async Task<TaskReply> CancelAsync(Caller caller, string task) => IsOwn(task)
         ? WithDetails(board.Cancel(task) ?? throw Unknown(task))
         : await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).CancelTaskAsync(task));
+
+    /// <summary>A name is unique only in its domain, but commands without <c>--domain</c> refuse one that several domains have.</summary>
+    async Task<TaskReply> WarnOfNamesakeAsync(Caller caller, TaskReply task, string name)
+    {
+        var others = await DiskCatalog.OtherDomainsAsync(ContextOf(caller) with { Domains = readDomains() }, self);
+        List<string> notes =
+        [
+            .. others.Where(other => other.Volumes.Any(volume => volume.Alias == name))
+                .Select(other => $"warning: domain '{other.Domain}' also has a disk named '{name}', so commands need --domain for both"),
+        ];
+        if (notes is [])
+        {
+            return task;
+        }
+        var known = task.Details ?? new([]);
+        return task with { Details = known with { Notes = [.. known.Notes, .. notes] } };
+    }
 
     bool IsOwn(string task) => TaskId.Parse(task) == new TaskId(TaskOwner.Sequence, HostId);
 

@@ -8,6 +8,9 @@ sealed record Answer<TDomain, T>(TDomain Domain, T? Value, Refusal? Failure);
 /// <summary>Sends a request to several domains at once. By default, each has <see cref="Timeout"/> to reply.</summary>
 static class DomainQuery
 {
+    /// <summary>A node opens its socket only after its storage.</summary>
+    const string Down = "its node is stopped, or waits for its storage.";
+
     public static TimeSpan Timeout => TimeSpan.FromSeconds(
         Environment.GetEnvironmentVariable("SPM_DOMAIN_TIMEOUT") is not { Length: > 0 } given ? 2
         : double.TryParse(given.Trim().TrimEnd('s'), NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
@@ -19,6 +22,9 @@ static class DomainQuery
 
     /// <summary>A node waits in turn for its storage, the other hosts and the volumes before it judges the pool's health.</summary>
     public static TimeSpan HealthTimeout => TimeSpan.FromSeconds(Math.Max(25, Timeout.TotalSeconds));
+
+    /// <summary>How long <c>spm status</c> waits for the verdict, which another host's hang delays. Monitors allow it 3 s.</summary>
+    public static TimeSpan StatusHealthTimeout => Timeout * 0.75;
 
     public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
         ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
@@ -55,7 +61,7 @@ static class DomainQuery
             catch (Refusal refused)
             {
                 var isDown = refused is { NeverSent: true, SilentNode.Scheme: LocalSocket.Scheme } && Environment.IsPrivilegedProcess;
-                return new(domain, default, isDown ? Refusal.Unavailable("its node is not running.") : refused);
+                return new(domain, default, isDown ? Refusal.Unavailable(Down) : refused);
             }
             catch (Exception cut) when (cut is IOException or HttpRequestException)
             {

@@ -102,7 +102,57 @@ public sealed class HealthWatchTests
         pool.Leader = 3;
         pool.VacantSeconds = null;
         await PassAsync(120);
-        Assert.Equal(["h3: no-spm ok"], announced[2..]);
+        Assert.Equal(2, announced.Count);
+
+        pool[1].Answers = true;
+        pool[1].State = "live";
+        await PassAsync(120);
+        Assert.Equal(["h3: host-lost ok", "h3: no-spm ok"], announced[2..].Order());
+    }
+
+    [Fact]
+    public async Task A_problem_that_returns_during_an_incident_is_announced_again()
+    {
+        pool[3].State = "dead";
+        for (var round = 0; round < 2; round++)
+        {
+            pool[2].Warnings.Add(new(WarningReply.Bad, "guest 'vm' is paused") { Code = ProblemCode.GuestPaused, Guest = "vm" });
+            await PassAsync(60);
+            pool[2].Warnings.Clear();
+            await PassAsync(60);
+        }
+
+        Assert.Equal(["h1: guest-paused critical", "h1: host-lost warning", "h1: guest-paused critical"], announced);
+    }
+
+    [Fact]
+    public async Task A_host_that_renews_but_does_not_answer_is_announced_once_a_failover_would_be_over()
+    {
+        pool[3].Answers = false;
+        await PassAsync(180);
+        Assert.Empty(announced);
+
+        await PassAsync(45);
+        Assert.Equal(["h1: unchecked unknown"], announced);
+    }
+
+    [Theory]
+    [InlineData(8)]
+    [InlineData(100)]
+    public async Task While_the_SPM_is_dead_the_calls_grow_only_with_the_hosts(int hosts)
+    {
+        var large = new TestPool(clock, hosts) { LeaderSilentSeconds = 60 };
+        large[1].Answers = false;
+        var all = large.Hosts[1..].ConvertAll(host =>
+            new HealthWatch(large.SeenFrom(host.Id), large.Events.Add, news => NotifyAsync(host, news), clock));
+
+        foreach (var watch in all)
+        {
+            await watch.StepAsync();
+        }
+
+        Assert.Same(all[0], Assert.Single(all, watch => watch.Last is not null));
+        Assert.InRange(large.Calls, hosts, 8 * hosts);
     }
 
     [Fact]

@@ -1,5 +1,7 @@
 using System.Reflection;
+using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
+using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Api.Tests.Health;
@@ -200,6 +202,93 @@ public sealed class ProblemListTests
         pool[1].Backups.Add(new(new("other"), pool.Now));
         pool[2].Runs.Add(Run(pool));
         Assert.Empty((await pool.JudgeAsync()).Problems);
+    }
+
+    [Theory]
+    [InlineData(14, false, Severity.Note)]
+    [InlineData(16, false, Severity.Warning)]
+    [InlineData(600, true, Severity.Note)]
+    public async Task A_stopped_host_is_listed_and_warned_of_once_it_has_missed_its_return(int minutes, bool maintenance, string severity)
+    {
+        (pool[3].State, pool[3].Since, pool[3].Maintenance) = ("free", minutes * 60, maintenance);
+
+        var problems = (await pool.JudgeAsync()).Problems;
+
+        Assert.Equal((ProblemCode.NodeStopped, severity, "h3"), (problems[0].Code, problems[0].Severity, Assert.Single(problems[0].Hosts)));
+        Assert.Equal(maintenance, problems.Any(problem => problem.Code == ProblemCode.Maintenance));
+    }
+
+    [Theory]
+    [InlineData(35, Severity.Ok)]
+    [InlineData(37, Severity.Warning)]
+    public async Task A_backup_is_not_overdue_while_an_absent_host_may_have_a_newer_one(int hoursAway, string verdict)
+    {
+        pool[1].Backups.Add(TestPool.BackupOfDb(pool.Now.AddDays(-7)));
+        (pool[3].State, pool[3].Since, pool[3].Maintenance) = ("free", hoursAway * 3600, true);
+        Assert.Equal(verdict, (await pool.JudgeAsync()).Verdict);
+    }
+
+    [Theory]
+    [InlineData(30, Severity.Warning)]
+    [InlineData(1, Severity.Ok)]
+    public async Task An_exclusion_counts_only_if_it_is_newer_than_the_disks_backup(int daysAgo, string verdict)
+    {
+        pool[2].Backups.Add(TestPool.BackupOfDb(pool.Now.AddDays(-7)));
+        pool[1].Runs.Add(Run(pool) with { Excluded = ["db"], Ended = pool.Now.AddDays(-daysAgo) });
+        Assert.Equal(verdict, (await pool.JudgeAsync()).Verdict);
+    }
+
+    [Fact]
+    public async Task A_backup_of_one_disk_is_no_nightly_backup_and_its_remedy_sets_one_up()
+    {
+        pool[1].Backups.Add(new(new("other"), pool.Now));
+        pool[1].Runs.Add(Run(pool) with { Selection = "web", HasSucceeded = true });
+        Assert.Empty((await pool.JudgeAsync()).Problems);
+
+        pool[1].Backups[0] = new(new("other"), pool.Now.AddDays(-2));
+        var overdue = Assert.Single((await pool.JudgeAsync()).Problems);
+        Assert.Contains("set DIRECTORY to /backup", overdue.Text);
+        Assert.EndsWith("run 'spm backup forget v'", overdue.Text);
+    }
+
+    [Fact]
+    public async Task The_forecast_of_an_earlier_release_does_not_count_for_a_pool_that_cannot_fill()
+    {
+        pool.Space = pool.Space with { Level = "soon" };
+        pool[1].Warnings.Add(new(WarningReply.Care, "enough for about 57 minutes") { Code = ProblemCode.Space });
+        Assert.Equal(Severity.Warning, (await pool.JudgeAsync()).Verdict);
+
+        pool.Space = pool.Space with { PromisedBytes = 100 };
+        Assert.Empty((await pool.JudgeAsync()).Problems);
+    }
+
+    [Fact]
+    public void A_starting_node_that_lists_no_hosts_yet_says_that_it_is_restarting()
+    {
+        (pool[2].Margin, pool[2].RestartingSeconds) = (0, 1);
+        var own = pool.SeenFrom(2).Own();
+        var state = new PoolState(
+            own with { Status = own.Status with { JoinedSeconds = null } }, [], new Dictionary<int, HostAnswer>(), pool.Now);
+
+        Assert.Equal("the node of 'h2' is restarting", Assert.Single(ProblemList.Of(state).Problems).Text);
+    }
+
+    [Fact]
+    public async Task The_doctor_fails_for_its_own_host_and_the_SPM_but_not_for_other_hosts_or_backups()
+    {
+        pool[2].Maintenance = pool[3].Maintenance = true;
+        pool[2].Runs.Add(Run(pool) with { Error = "not mounted" });
+        pool[3].Warnings.Add(new(WarningReply.Care, "1 of 2 paths failed") { Code = ProblemCode.PathFailed });
+        pool[1].Warnings.Add(new(WarningReply.Care, "space is low") { Code = ProblemCode.Space });
+        Assert.Empty(await FailuresAsync(2));
+        Assert.Equal([ProblemCode.PathFailed], await FailuresAsync(3));
+        Assert.Equal([ProblemCode.Space], await FailuresAsync(1));
+
+        pool[1].Answers = false;
+        Assert.Equal([ProblemCode.NoSpm], await FailuresAsync(2));
+
+        async Task<IEnumerable<string>> FailuresAsync(int host) => (await pool.JudgeAsync(host)).Problems
+            .Where(problem => !PoolCheck.FindingOf(problem, pool.SeenFrom(host).Own().Status).Ok).Select(problem => problem.Code);
     }
 
     [Fact]

@@ -10,6 +10,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
     public List<TestHost> Hosts { get; } = [.. Enumerable.Range(1, hostCount).Select(id => new TestHost(id))];
 
+    public List<TestGuest> Guests { get; } = [new("vm", "db", Db, "image") { HostId = 2 }];
+
     public int? Leader { get; set; } = 1;
 
     public double? VacantSeconds { get; set; }
@@ -23,6 +25,11 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
     public List<PoolEvent> Events { get; } = [];
 
     public int VolumeListings { get; private set; }
+
+    /// <summary>The requests that the hosts have sent to each other.</summary>
+    public int Calls { get; private set; }
+
+    public double? LeaderSilentSeconds { get; set; }
 
     public DateTimeOffset Now => clock.GetUtcNow();
 
@@ -40,11 +47,13 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
         var status = new StatusReply(
             "domain", host.Id, host.Name, leads ? HostReport.Leading : "following", 1, 1, host.Margin, Leader, $"h{Leader}", null,
             1, 50, 10, 60,
-            "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind)
+            "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind,
+            LeaderSilentSeconds: LeaderSilentSeconds)
         {
             RestartingSeconds = host.RestartingSeconds, JoinedSeconds = host.JoinedSeconds, VacantSeconds = VacantSeconds,
         };
-        GuestReply[] guests = host.Id == 2 ? [new("vm", "qmp", "running", [new(Db, "quiet", 1, 1, 1, 0, null, null, [])])] : [];
+        var guests = Guests.FindAll(guest => guest.HostId == host.Id)
+            .ConvertAll(guest => new GuestReply(guest.Name, "qmp", "running", [new(guest.Volume, "quiet", 1, 1, 1, 0, null, null, [])]));
         return new HostReport(status, guests, host.Tasks, host.Backups) { BackupRuns = host.Runs };
     }
 
@@ -54,8 +63,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
             pool.StorageHangs ? throw new IOException("the LUN has no path") : Task.FromResult(KnownHosts());
 
         public IReadOnlyList<HostReply> KnownHosts() => pool.Hosts.ConvertAll(host => new HostReply(
-            host.Id, host.Name, host.State, 1, host.Name, host.Id == pool.Leader ? "spm" : "hsm", host.Since, null, host.Build, 0,
-            host.Maintenance));
+            host.Id, host.Name, host.State, 1, host.Name, host.Id == pool.Leader ? "spm" : "hsm", Math.Min(host.Since, self.JoinedSeconds),
+            null, host.Build, 0, host.Maintenance));
 
         public Task<IReadOnlySet<int>?> HeldHostIdsAsync() =>
             Task.FromResult<IReadOnlySet<int>?>(pool.Hosts.Where(host => host.HoldsHostId).Select(host => host.Id).ToHashSet());
@@ -63,19 +72,33 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
         public Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request)
         {
             pool.VolumeListings++;
-            var db = new VolumeReply(Db, "image", null, "leaf", "db", "cow", "sparse", 1, 1, 1, 1, "ready", ["h2 (host id 2)"], []);
+            var tops = pool.Guests.ConvertAll(guest => guest.Top);
             return Task.FromResult<IReadOnlyList<VolumeReply>>(
-                [db, db with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
+                [.. tops, tops[0] with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
         }
 
         public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Task.FromResult(request.Choose(pool.Events));
 
         public HostReport Own() => pool.ReportOf(self);
 
-        public Task<HostReport?> AskAsync(HostReply host) => pool[host.HostId] is { Answers: true } other
-            ? Task.FromResult<HostReport?>(pool.ReportOf(other))
-            : throw Refusal.Unavailable("Connection refused.");
+        public Task<HostReport?> AskAsync(HostReply host) => Task.FromResult<HostReport?>(Ask(host, calls: 6));
+
+        public Task<StatusReply?> StatusAsync(HostReply host) => Task.FromResult<StatusReply?>(Ask(host, calls: 1).Status);
+
+        HostReport Ask(HostReply host, int calls)
+        {
+            pool.Calls += calls;
+            return pool[host.HostId] is { Answers: true } other ? pool.ReportOf(other) : throw Refusal.Unavailable("Connection refused.");
+        }
     }
+}
+
+sealed record TestGuest(string Name, string Disk, string Volume, string Image)
+{
+    public required int HostId { get; set; }
+
+    public VolumeReply Top =>
+        new(Volume, Image, null, "leaf", Disk, "cow", "sparse", 1, 1, 1, 1, "ready", [$"h{HostId} (host id {HostId})"], []);
 }
 
 sealed class TestHost(int id)
@@ -94,7 +117,7 @@ sealed class TestHost(int id)
 
     public double? RestartingSeconds { get; set; }
 
-    public double JoinedSeconds { get; set; } = 600;
+    public double JoinedSeconds { get; set; } = 1e6;
 
     public bool Answers { get; set; } = true;
 

@@ -29,6 +29,7 @@ public sealed class PoolGuideTests
         await reader.FollowAsync("upgrading");
         await reader.TypeAsync("spm host maintenance host2 on");
         reader.On("spm health", (host, command) => reader.DoAsync(host, $"{command} || [ $? = 1 ]"));
+        reader.On("SPM_TOKEN=", (host, command) => reader.DoAsync(host, $"{command} || [ $? = 1 ]"));
         await reader.FollowAsync("monitoring");
     }
 

@@ -27,6 +27,8 @@ public sealed class NodeHealthTests
         var health = await AwaitVerdictAsync(other, exitCode: 2, ProblemCode.NoSpm, ProblemCode.HostLostWithDisks);
 
         var (status, doctor) = (await RunAsync(other, "status"), await CliSpm.RunAsync("doctor", "--url", other.Url));
+        await NodeCluster.WaitAsync("the verdict arrives in time for the status", async () =>
+            !(status = await RunAsync(other, "status")).Output.Contains("did not arrive", StringComparison.Ordinal));
         Assert.All(health.Problems, problem => Assert.Contains(problem.Warning ?? problem.Text, status.Output));
         Assert.All(health.Problems, problem => Assert.Contains(problem.Warning ?? problem.Text, doctor.Output));
         Assert.DoesNotContain($"on 'host{other.HostId}': ", status.Output + doctor.Output);
@@ -41,9 +43,43 @@ public sealed class NodeHealthTests
         var lost = health.Problems.Single(problem => problem.Code == ProblemCode.HostLostWithDisks);
         Assert.Equal(["db"], lost.Disks);
         await RunAsync(other, $"{lost.Command["spm ".Length..]} --yes host{spm.HostId}");
-        await AwaitVerdictAsync(other, exitCode: 1, ProblemCode.NoSuccessor, ProblemCode.HostLost);
+        health = await AwaitVerdictAsync(other, exitCode: 1, ProblemCode.NoSuccessor, ProblemCode.HostLost);
+        await RunAsync(other, health.Problems[1].Command["spm ".Length..]);
+        await AwaitVerdictAsync(other, exitCode: 0);
         await other.EndAsync();
         await AwaitVerdictAsync(other, exitCode: 3, ProblemCode.Unchecked);
+    }
+
+    [Fact]
+    public async Task The_advised_commands_end_the_problems_of_backups_and_scripts_keep_their_rows()
+    {
+        DemoTools.Need("qemu-img");
+        await using var cluster = await NodeCluster.InDirectoryAsync(ioTimeout: 2);
+        var nodes = await cluster.StartAsync(1, 2);
+        var spm = await NodeCluster.LeaderAsync(nodes);
+        await NodeCluster.AcquaintedAsync(nodes);
+        await RunAsync(spm, "disk create db 16M");
+        var disk = BackedUpDisk.Of(await spm.Client.AskAsync(new GetVolumeRequest("db")));
+        foreach (var node in nodes)
+        {
+            await node.Client.ReportAsync(new BackupReport([disk], Succeeded: false, DateTimeOffset.UtcNow.AddDays(-2)));
+        }
+        var overdue = (await AwaitVerdictAsync(spm, exitCode: 1, ProblemCode.BackupOverdue)).Problems[0];
+        await RunAsync(spm, overdue.Text.Split("run 'spm ")[^1].TrimEnd('\''));
+        await AwaitVerdictAsync(spm, exitCode: 0);
+
+        var backups = cluster.Run.At("backups");
+        await RunAsync(spm, $"backup report {backups} --result success");
+        await AwaitVerdictAsync(spm, exitCode: 0);
+        await RunAsync(spm, $"backup report {backups} --result exit-code");
+        await AwaitVerdictAsync(spm, exitCode: 1, ProblemCode.BackupFailed);
+        Assert.Contains("note   backups: ", (await CliSpm.RunAsync("doctor", "--url", spm.Url)).Output);
+        await RunAsync(spm, $"backup create --all --auto --to {backups}");
+        await AwaitVerdictAsync(spm, exitCode: 0);
+
+        await RunAsync(spm, "volume activate db");
+        Assert.DoesNotContain("('db')", (await RunAsync(spm, "status")).Output);
+        Assert.Equal(3, (await CliSpm.RunAsync("health", "--url", $"unix://{cluster.Run.At("none.sock")}")).ExitCode);
     }
 
     [Fact]

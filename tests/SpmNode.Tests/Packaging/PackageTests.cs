@@ -25,7 +25,10 @@ public sealed partial class PackageTests
             Assert.Equal(version, Tool.Run("dpkg-deb", "-f", package.Trim(), "Version").Trim().Split('+')[0]);
             Assert.Equal(version, Spm("--version").Split('+')[0].Trim());
             var manual = $"{folder}/root/usr/share/doc/ovirt-spm";
-            Assert.Empty(Directory.GetFiles(manual, "*.md", SearchOption.AllDirectories).SelectMany(Surface.MarkdownLinks.Broken));
+            var pages = Directory.GetFiles(manual, "*.md", SearchOption.AllDirectories)
+                .Where(page => new FileInfo(page).LinkTarget is null);
+            Assert.Empty(pages.SelectMany(Surface.MarkdownLinks.Broken));
+            Assert.StartsWith("# Troubleshooting", File.ReadAllText($"{manual}/docs/troubleshooting.md"));
             var runbooks = Regex.Matches(File.ReadAllText($"{manual}/examples/alerts.yml"), @"runbook: (\S+)");
             Assert.NotEmpty(runbooks);
             Assert.All(runbooks, link => Assert.True(Surface.MarkdownLinks.Resolves($"{folder}/root{link.Groups[1]}"), link.Value));

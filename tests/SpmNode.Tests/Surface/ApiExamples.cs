@@ -62,6 +62,7 @@ static class ApiExamples
         new GuestWork.Snapshot("before-update") { Disks = ["vm1"] },
         new BackupLocation("host1", "/backup/spm", "/backup"),
         new BackupRunReply(BackupRunReply.All, "/backup"),
+        new BackupStart(BackupRunReply.All, "/backup"),
         new BackupReport([new(Volume, "vm1")], Succeeded: true),
         new LiveStep.End(LiveEnding.Settled) { Task = GuestTask },
         new PeerStep.Keep(GuestTask),

@@ -44,7 +44,7 @@ static partial class NodePage
                 "leading", 5, LeaseMarginSeconds: 1, FreeBytes: 1, Volumes: 1, HeldWrites: 0, WatchdogUnsafe: true, SizeBytes: 1, ReserveBytes: 1, SecondsToFull: 1, SpaceLevel: 0,
                 Devices: [new PathReading("lun", 2, 0)], PeersReached: 1, PeersUnreachable: 0)
             {
-                MetadataBytes = 1, MetadataLimitBytes = 2,
+                MetadataBytes = 1, MetadataLimitBytes = 2, ProvisionedBytes = 1, CanFill = true, WatchdogTimeoutSeconds = 60,
             };
             metrics.Health = () => Contracts.HealthReply.Of([]);
             page.Volumes = () => Metrics.DiskMetricsTests.Chain("db", snapshots: 1);

@@ -89,6 +89,7 @@ public sealed class RouteRoleTests
         Operator POST /v1/guest-tasks
         Viewer GET /v1/backup-runs
         Operator POST /v1/backup-runs
+        Operator POST /v1/backup-runs/begin
         Operator GET /v1/backup-locations
         Operator POST /v1/backup-locations
         Viewer GET /v1/backups

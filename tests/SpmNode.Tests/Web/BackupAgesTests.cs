@@ -1,6 +1,9 @@
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using OvirtSpm.Contracts;
 using OvirtSpm.Guests;
+using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 
@@ -44,6 +47,45 @@ public sealed class BackupAgesTests : IDisposable
         var restarted = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
         Assert.Equal([("/backup", null), ("/offsite", "not mounted")], restarted.Runs.Select(run => (run.Directory, run.Error)));
         Assert.All(restarted.Record(offsite), run => Assert.Null(run.Error));
+    }
+
+    [Fact]
+    public async Task A_run_whose_process_is_gone_has_failed_even_if_the_node_was_restarted()
+    {
+        var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        ages.Record(new BackupRunReply("--all", "/backup", ["tmp-*"]));
+        using var command = Process.Start("sleep", "600");
+        ages.Begin(new BackupStart("--all", "/backup", $"{ProcessIdentity.Of(command.Id)} {OwnDirectory.BootId()}"));
+        Assert.Null(Assert.Single(ages.Runs).Error);
+
+        await command.KillAsync();
+
+        var failed = Assert.Single(new BackupAges(state, Guid.Empty, meter, TimeProvider.System).Runs);
+        Assert.Contains("has reported no result", failed.Error);
+        Assert.Equal(["tmp-*"], failed.Excluded!);
+    }
+
+    [Fact]
+    public void A_run_on_another_machine_has_failed_once_it_is_overdue()
+    {
+        var clock = new ManualClock();
+        var ages = new BackupAges(state, Guid.Empty, meter, clock);
+        ages.Begin(new BackupStart("db", "/backup", "1 1 another-boot"));
+        clock.Pass(TimeSpan.FromHours(35));
+        Assert.Empty(ages.Runs);
+
+        clock.Pass(TimeSpan.FromHours(2));
+        Assert.Contains("has not completed", Assert.Single(ages.Runs).Error);
+    }
+
+    [Fact]
+    public void An_older_backup_in_another_directory_does_not_replace_a_newer_one()
+    {
+        var disk = new VolumeReply("v", "i", null, "leaf", "db", "cow", "sparse", 1, 2, 3, 1, "ready", [], []);
+        var ages = new BackupAges(state, Guid.Empty, meter, new ManualClock());
+        var own = Assert.Single(ages.Record(new BackupReport([BackedUpDisk.Of(disk)], Succeeded: true), [disk]));
+
+        Assert.Equal([own], ages.Record(new BackupReport([own.Disk], Succeeded: false, own.Since.AddDays(-6)), [disk]));
     }
 
     [Fact]

@@ -140,6 +140,8 @@ public sealed class LiveReadingsTests
 
         public Task<HostReport?> AskAsync(HostReply host) => node.AskAsync(host);
 
+        public Task<StatusReply?> StatusAsync(HostReply host) => node.StatusAsync(host);
+
         static Task<T> Never<T>() => new TaskCompletionSource<T>().Task;
     }
 }

@@ -62,6 +62,8 @@ sealed class PagePool : IOtherHosts
             $"1.4.0+{new string('c', 40)}", 0, host.Maintenance, "node", host.Id == 1 ? null : host.Reached, "only")),
     ];
 
+    public async Task<StatusReply> StatusAsync(string url) => (await AskAsync(url)).Status;
+
     public Task<HostReport> AskAsync(string url)
     {
         Interlocked.Increment(ref othersAsked);

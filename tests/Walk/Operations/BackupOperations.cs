@@ -57,6 +57,11 @@ static class BackupOperations
     static void Prune(Operator user, Disk disk)
     {
         user.Finish($"backup prune backup --keep {BackupCheck.Kept} --disk {disk.Top!.Image}");
+        if (user.Pool.HasOption("backup", "forget"))
+        {
+            // It asks every running host, so it may fail during a failure. In any case, the backups must stay restorable.
+            Retry.Try(() => user.Spm($"backup forget {disk.Top.Uuid}"));
+        }
         BackupCheck.Run(disk);
     }
 

@@ -111,6 +111,23 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_host_records_the_date_of_a_backup_that_it_leaves_to_another_host()
+    {
+        await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        using var meter = new Meter("test");
+        var node = world.Nodes[0];
+        var ages = node.Backups = new BackupAges(world.At(""), Guid.NewGuid(), meter, TimeProvider.System);
+        node.OtherHosts.Add(new HostReply(2, node.HostName, "live", 1, null, "hsm", 0, null, null, 0, false));
+        node.HostName = "host2";
+
+        Assert.Empty((await world.TryBackUpAsync(world.Nightly("tue"))).Written);
+
+        var taken = Assert.Single(world.Catalog.All).Manifest.Taken;
+        Assert.InRange(Assert.Single(ages.Ages).Since, taken.AddHours(-1), taken);
+    }
+
+    [Fact]
     public async Task A_guest_that_is_named_as_a_disk_leads_to_the_right_option()
     {
         await world.AddGuestAsync("vm", 0);

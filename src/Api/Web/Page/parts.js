@@ -84,8 +84,8 @@ export function drawGuests() {
 
 function whenFull(space) {
   if (space.freeBytes === 0) return 'now';
-  if (!space.secondsToFull) return 'not at this rate';
-  return mayFill(space) ? `in ${span(space.secondsToFull)}` : 'not with these disks';
+  if (!mayFill(space) && (space.bytesPerSecond || space.secondsToFull)) return 'not with these disks';
+  return space.secondsToFull ? `in ${span(space.secondsToFull)}` : 'not at this rate';
 }
 
 export function drawSpace() {

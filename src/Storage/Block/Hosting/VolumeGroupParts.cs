@@ -126,7 +126,8 @@ static class VolumeGroupParts
             OnUnknown = () => metrics.CommitsUnacknowledged.Add(1),
             OnExtend = metrics.Extended,
             OnExtendRefused = refused.Note,
-            OnGroup = (group, given) => space.Observe(SpaceRules.Of(group, domain.Devices) with { GuestBytes = given }),
+            OnGroup = (group, given, promised) =>
+                space.Observe(SpaceRules.Of(group, domain.Devices, promised) with { GuestBytes = given, HoldsOnlyVolumes = true }),
             OnFence = (succeeded, what) =>
             {
                 node.Log.Warn(what);

@@ -185,6 +185,7 @@ sealed class BlockStoragePool : LeadingPool
         if (!ReferenceEquals(last?.Group, group))
         {
             space = last = new(group, SpaceRules.Of(term.Volumes.View()));
+            counters.PromisedBytes = last.Space.PromisedBytes;
         }
         return last!.Space with { MetadataBytes = group.TextLength, MetadataLimitBytes = term.Domain.Room?.LimitBytes };
     }

@@ -38,7 +38,8 @@ sealed class SpaceRules(VolumeTable volumes)
     public static long SizeBytes(VolumeGroup group) =>
         (group.TotalExtents - SpecialVolumes.InCreationOrder.Sum(special => group.Find(special.Name)?.ExtentCount ?? 0)) * group.ExtentSizeBytes;
 
-    public static PoolSpace Of(DomainView view) => Of(view.Group, view.Domain.Devices, PromisedBytes(view, []));
+    public static PoolSpace Of(DomainView view) =>
+        Of(view.Group, view.Domain.Devices, PromisedBytes(view, [])) with { HoldsOnlyVolumes = true };
 
     /// <summary>Counts only allocatable extents as free, which excludes those on devices that this host cannot see.</summary>
     public static PoolSpace Of(VolumeGroup group, DomainDevices devices, long promisedBytes = 0)

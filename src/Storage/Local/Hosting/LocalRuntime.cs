@@ -64,7 +64,11 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
             WatchdogUnsafe: false, SizeBytes: node.Seen.Space.SizeBytes,
             ReserveBytes: node.Seen.Space.ReserveBytes,
             SecondsToFull: space.Watch.TimeToFull(node.Seen.Space)?.TotalSeconds, SpaceLevel: (int)space.Watch.Level,
-            GuestsOnStorageError: guests.OnStorageError.Count()) { GuestsPaused = guests.PauseWarnings.Count() };
+            GuestsOnStorageError: guests.OnStorageError.Count())
+        {
+            GuestsPaused = guests.PauseWarnings.Count(),
+            ProvisionedBytes = node.Seen.Space.PromisedBytes, CanFill = node.Seen.Space.CanFill,
+        };
         return node;
     }
 }
