@@ -314,3 +314,38 @@ tests:
       - expr: count by (alertname, host) (max_over_time(ALERTS{alertstate="firing"}[1d]))
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="SpmPathFailed",host="hosta"}', value: 1 }]
+
+  - name: SpmNodeDown is silent for a host that is excused, unless more hosts are down
+    interval: 15s
+    input_series:
+      - { series: 'up{job="spm",host="hosta"}', values: 0x40 }
+      - { series: 'spm_problems{job="spm",host="hostb",code="node-stopped",severity="note"}', values: 1x40 }
+      - { series: 'up{job="ovirt-spm",host="hostc"}', values: 0x40 }
+      - { series: 'up{job="ovirt-spm",host="hostd"}', values: 0x40 }
+      - { series: 'spm_problems{job="ovirt-spm",host="hoste",code="node-stopped",severity="note"}', values: 1x40 }
+    promql_expr_test:
+      - expr: count by (alertname, job) (max_over_time(ALERTS{alertstate="firing"}[1d]))
+        eval_time: 5m
+        exp_samples: [{ labels: '{alertname="SpmNodeDown",job="ovirt-spm"}', value: 2 }]
+
+  - name: SpmPoolFullInADay and SpmNoWatchdog are silent for a pool that cannot fill, and does without watchdogs
+    interval: 5m
+    input_series:
+      - { series: 'spm_free_bytes{job="spm",host="hosta"}', values: 1073741824000-4473924267x72 }
+      - { series: 'spm_space_can_fill{job="spm",host="hosta"}', values: 0x72 }
+      - { series: 'spm_watchdog_unsafe{job="spm",host="hosta"}', values: 1x72 }
+      - { series: 'spm_watchdog_timeout_seconds{job="spm",host="hosta"}', values: 0x72 }
+    promql_expr_test:
+      - { expr: 'count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1d]))', eval_time: 6h }
+
+  - name: SpmBackupOld follows the verdict while a node judges the pool
+    interval: 1m
+    input_series:
+      - { series: 'spm_backup_age_seconds{job="spm",host="hosta",disk="excused",image="1"}', values: 900000+60x30 }
+      - { series: 'spm_problems{job="spm",host="hosta",code="backup-overdue",severity="note"}', values: 1x30 }
+      - { series: 'spm_backup_age_seconds{job="other",host="hostc",disk="db",image="2"}', values: 900000+60x30 }
+      - { series: 'spm_problems{job="other",host="hostc",code="backup-overdue",severity="warning"}', values: 1x30 }
+    promql_expr_test:
+      - expr: count by (disk) (ALERTS{alertname="SpmBackupOld",alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{ labels: '{disk="db"}', value: 1 }]

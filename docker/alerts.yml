@@ -39,8 +39,13 @@ groups:
           runbook: docs/reference/troubleshooting.md#a-host-without-its-lease
 
       # An upgrade takes seconds; startup after a host crash takes one minute.
+      # The rule is silent while 'spm health' excuses as many hosts as are down, for a reboot or for maintenance.
       - alert: SpmNodeDown
-        expr: up{job=~"(ovirt-)?spm"} == 0 or spm_domain_up == 0
+        expr: >-
+          (up{job=~"(ovirt-)?spm"} == 0 unless on (job) count by (job) (up == 0)
+          <= max by (job) (sum by (job, domain) (spm_problems{code=~"node-stopped|restarting",severity="note"})))
+          or (spm_domain_up == 0 unless on (job, domain) count by (job, domain) (spm_domain_up == 0)
+          <= sum by (job, domain) (spm_problems{code=~"node-stopped|restarting",severity="note"}))
         for: 3m
         labels: { severity: critical }
         annotations:
@@ -65,7 +70,9 @@ groups:
       # The node's own warning looks only one hour ahead, at the growth rate of the last few minutes.
       # This rule requires sustained growth, so that creating one large disk does not trigger it.
       - alert: SpmPoolFullInADay
-        expr: predict_linear(spm_free_bytes[6h], 86400) <= 0 and predict_linear(spm_free_bytes[1h], 86400) <= 0
+        expr: >-
+          predict_linear(spm_free_bytes[6h], 86400) <= 0 and predict_linear(spm_free_bytes[1h], 86400) <= 0
+          unless on (job, domain) spm_space_can_fill == 0
         for: 2h
         labels: { severity: warning }
         annotations:
@@ -169,7 +176,7 @@ groups:
           runbook: docs/reference/troubleshooting.md#fencing-fails
 
       - alert: SpmNoWatchdog
-        expr: spm_watchdog_unsafe == 1
+        expr: spm_watchdog_unsafe == 1 unless spm_watchdog_timeout_seconds == 0
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -189,8 +196,11 @@ groups:
             previous SPM's host needs a watchdog; 'spm events' identifies that host.
           runbook: docs/reference/troubleshooting.md#late-writes
 
+      # 'spm health' also knows the excluded disks, and that an absent host may have a newer backup. While it judges, it has to agree.
       - alert: SpmBackupOld
-        expr: min by (disk, image) (spm_backup_age_seconds) > 36 * 3600
+        expr: >-
+          min by (disk, image) (spm_backup_age_seconds) > 36 * 3600 and on (disk, image) (spm_backup_age_seconds unless on (job)
+          (spm_problems unless on (job) spm_problems{code="backup-overdue",severity!="note"} > 0))
         for: 15m
         labels: { severity: warning }
         annotations:

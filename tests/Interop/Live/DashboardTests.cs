@@ -12,7 +12,10 @@ public sealed partial class DashboardTests
 {
     /// <summary>Queries with these parts have a result only while something is wrong, or after minutes.</summary>
     static readonly string[] rare =
-        ["spm_interim", "spm_domain_up", "spm_events_dropped_total", "ALERTS", "spm_space_full_in_seconds", "spm_device_paths", ") == 0"];
+    [
+        "spm_interim", "spm_domain_up", "spm_events_dropped_total", "ALERTS", "spm_space_full_in_seconds", "spm_device_paths", ") == 0",
+        "absent(",
+    ];
 
     [Fact]
     public async Task With_the_scrape_configuration_of_the_manual_every_query_has_named_series_for_each_pool()
@@ -22,6 +25,7 @@ public sealed partial class DashboardTests
         var address = await StartPrometheusAsync(pool);
         await pool.SpmAsync("disk create idle 8M");
         await pool.SpmAsync($"backup create idle --auto --to {pool.Cluster.Run.At("backups")}");
+        await pool.RefusedAsync($"backup create idle --auto --existing --to {pool.Cluster.Run.At("unmounted")}", "does not exist");
         await pool.Guest.StartAsync(pool.Host);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         async Task<List<JsonNode>> QueryAsync(string query, string pools = "(spm|other)", string domains = ".*")

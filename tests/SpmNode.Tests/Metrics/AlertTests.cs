@@ -55,7 +55,7 @@ public sealed partial class AlertTests
 
     static IReadOnlyCollection<string> MetricsOf(string query) => [.. Metric().Matches(query).Select(metric => metric.Groups[1].Value).Distinct()];
 
-    [GeneratedRegex(@"expr: .*")]
+    [GeneratedRegex(@"expr: .*(\n {10}.*)*")]
     private static partial Regex Expression();
 
     [GeneratedRegex(@"""expr"": .*")]
