@@ -182,12 +182,15 @@ unpack_agent() {
     [[ -x $temporary/usr/sbin/qemu-ga ]] && mv -T "$temporary" "$target"
 }
 
-# User-Mode Linux for the random walk, with modprobe and the server of NFS. Its first process mounts a file system on 'layer'.
+# User-Mode Linux, with modprobe, the server of NFS and AppArmor's profiles. Its first process mounts a file system on 'layer'.
 unpack_uml() {
     local target=$tools/uml temporary=$tools/uml.$$ packages
-    [[ -x $target/usr/bin/linux.uml ]] && return 0
-    rm -rf "$tools"/uml.[0-9]*
-    mkdir -p "$temporary/layer" || return 1
+    # An older clone may have unpacked less.
+    [[ -x $target/usr/bin/linux.uml && -d $target/apparmor ]] && return 0
+    rm -rf "$target" "$tools"/uml.[0-9]*
+    mkdir -p "$temporary"/{layer,apparmor} || return 1
+    (cd "$temporary/apparmor" && download apparmor libvirt-daemon-system &&
+        for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -f ./*.deb) || return 1
     packages=$(nfs_libraries)
     [[ -n $packages ]] || return 1
     # shellcheck disable=SC2086 # one word per package

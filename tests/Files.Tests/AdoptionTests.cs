@@ -57,7 +57,8 @@ public sealed class AdoptionTests : IAsyncLifetime
         }
         var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "cow", "taken", Adopt: file);
 
-        Assert.Contains($"'qemu-img check -f qcow2 -r all {file}'", (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(request))).Message);
+        Assert.Contains($"'qemu-img check -f qcow2 -r all {file}'",
+            (await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(request))).Message);
 
         Qemu.Run("qemu-img", "check", "-r", "all", file);
         Qemu.Reads(share.FileOf((await spm.AskAsync(request)).Volume), 5, "1M", "1M", "qcow2");

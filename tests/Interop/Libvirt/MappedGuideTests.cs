@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using OvirtSpm.Interop.Cli;
-
 namespace OvirtSpm.Interop.Libvirt;
 
 /// <summary>Runs <c>Kernels/guides.sh</c>, which follows the tutorial and the guides on two hosts in User-Mode Linux.</summary>
@@ -10,31 +7,8 @@ public sealed class MappedGuideTests(ITestOutputHelper output)
     [Fact(Explicit = true)]
     public async Task The_tutorial_and_the_guides_keep_every_byte_on_two_hosts_with_device_mapper()
     {
-        Assert.SkipUnless(File.Exists($"{Environment.GetEnvironmentVariable("SPM_UML")}/usr/bin/linux.uml"),
-            "User-Mode Linux: it runs the hosts (Debian package user-mode-linux, which ./spm test soak unpacks in SPM_UML)");
-        foreach (var tool in new[] { "libvirtd", "virsh", "virt-install", "qemu-system-x86_64", "qemu-img", "curl", "ip" })
-        {
-            Assert.SkipUnless(CliTool.Exists(tool), $"{tool} is not installed");
-        }
-        Assert.SkipUnless(Environment.IsPrivilegedProcess && File.Exists("/dev/net/tun"), "the hosts' network needs root and /dev/net/tun");
-        var folder = Directory.CreateDirectory($"/var/tmp/spm-guides-{Guid.NewGuid():N}").FullName;
+        Assert.SkipUnless(File.Exists("/dev/net/tun"), "the hosts' network needs /dev/net/tun");
 
-        // The kernels and their tap devices end with the script's namespaces.
-        string[] namespaces = ["--net", "--pid", "--fork", "--kill-child", "--mount-proc"];
-        using var script = Process.Start(
-            new ProcessStartInfo("unshare", [.. namespaces, Clone.At("tests/Interop/Libvirt/Kernels/guides.sh"), CliSpm.Program])
-            {
-                WorkingDirectory = folder,
-                RedirectStandardOutput = true,
-            })!;
-        var last = "";
-        while (await script.StandardOutput.ReadLineAsync() is { } line)
-        {
-            output.WriteLine(last = line);
-        }
-        await script.WaitForExitAsync();
-
-        Assert.True(script.ExitCode == 0, $"{last}\nThe logs, the backups and the LUN are in {folder}.");
-        Directory.Delete(folder, recursive: true);
+        await KernelScript.RunAsync("guides.sh", output);
     }
 }

@@ -2,6 +2,7 @@
 # Two hosts with libvirt and device-mapper. Each is a User-Mode Linux, which SPM_UML names. They share the LUN /dev/mapper/WWID,
 # the directory /backup, and the current directory as /outside. The caller provides a network namespace and a process namespace.
 #   start_hosts PROGRAM     boots host1 and host2, whose command `spm` is that program
+#   start_alone PROGRAM KERNEL-OPTION...     boots only host1, without a network, and leaves the script 'prepare' to the caller
 #   on HOST COMMAND         runs a command as root, logs it, and leaves its output in `output`; a failure stops the script
 #   await HOST CONDITION    polls until a command succeeds
 #   power_off HOST
@@ -47,18 +48,16 @@ await() {
     done
 }
 
-# boot NUMBER CPU : a kernel switches between its processes faster if they all run on one CPU of this machine.
+# boot NUMBER CPU OPTION... : a kernel switches between its processes faster if they all run on one CPU of this machine.
 boot() {
     local host=host$1 request reply
     mkdir "$host"
     mkfifo "$host"/{requests,replies}
     exec {request}<>"$host/requests" {reply}<>"$host/replies"
     requests[$host]=$request replies[$host]=$reply
-    ip tuntap add "tap$1" mode tap
-    ip link set "tap$1" master switch up
     # The kernel's memory is a file in TMPDIR. It signals its whole process group when it ends. 'ubd0c' takes no lock on the file.
     TMPDIR=/dev/shm setsid taskset -c "$2" "$SPM_UML/usr/bin/linux.uml" mem=2G uml_dir="$PWD/$host" rootfstype=hostfs rootflags=/ ro \
-        ubd0c="$PWD/lun" "eth0=tuntap,tap$1,02:00:00:00:00:0$1" con=null ssl=null con0=null,fd:1 con1=fd:3,fd:4 \
+        ubd0c="$PWD/lun" "${@:3}" con=null ssl=null con0=null,fd:1 con1=fd:3,fd:4 \
         init="${BASH_SOURCE[0]%/*}/init.sh" tools="$SPM_UML" directory="$PWD" number="$1" \
         3<"$host/requests" 4>"$host/replies" </dev/null >"$host/kernel.log" 2>&1 &
     kernels[$host]=$!
@@ -100,16 +99,34 @@ libvirtd --listen --daemon
 END
 }
 
-start_hosts() {
-    local host cpus
-    cpus=$(awk '$1 == "Cpus_allowed_list:" { print $2 }' /proc/self/status)
+create_files() {
     mkdir backup
     truncate -s 50G lun
     write_environment "$1"
+}
+
+allowed_cpus() { awk '$1 == "Cpus_allowed_list:" { print $2 }' /proc/self/status; }
+
+boot_with_network() {
+    ip tuntap add "tap$1" mode tap
+    ip link set "tap$1" master switch up
+    boot "$1" "$2" "eth0=tuntap,tap$1,02:00:00:00:00:0$1"
+}
+
+start_alone() {
+    create_files "$1"
+    boot 1 "$(allowed_cpus)" "${@:2}"
+    read_exit_code host1
+}
+
+start_hosts() {
+    local host cpus
+    cpus=$(allowed_cpus)
+    create_files "$1"
     ip link add switch type bridge
     ip link set switch up
-    boot 1 "${cpus%%[-,]*}"
-    boot 2 "${cpus##*[-,]}"
+    boot_with_network 1 "${cpus%%[-,]*}"
+    boot_with_network 2 "${cpus##*[-,]}"
     for host in host1 host2; do
         read_exit_code "$host"
         on "$host" '. /outside/prepare'

@@ -26,8 +26,10 @@ mount -n -t hostfs -o "$directory/backup" backup "$root/backup"
 
 hostname "host$number"
 ip link set lo up
-ip address add "192.0.2.$number/24" dev eth0
-ip link set eth0 up
+if [[ -e $root/sys/class/net/eth0 ]]; then
+    ip address add "192.0.2.$number/24" dev eth0
+    ip link set eth0 up
+fi
 
 cd "$root"
 mount -n --move . /

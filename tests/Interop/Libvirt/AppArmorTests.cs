@@ -1,0 +1,9 @@
+namespace OvirtSpm.Interop.Libvirt;
+
+[Trait("suite", "libvirt")]
+public sealed class AppArmorTests(ITestOutputHelper output)
+{
+    [Fact]
+    public Task After_the_setup_a_confined_guest_is_backed_up_in_a_directory_and_can_open_no_other_volume() =>
+        KernelScript.RunAsync("apparmor.sh", output);
+}
