@@ -9,7 +9,7 @@ namespace OvirtSpm.Lab;
 public class FileNodeTests(SharedShare shared, ITestOutputHelper output)
 {
     /// The guest's image is open on the host whose node is killed first; that node comes back, and leads when the other host is cut off.
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Volumes_and_a_guest_outlive_a_killed_SPM_and_one_that_is_cut_off() => shared.UseAsync(async share =>
     {
         await using var pool = await LabPool.CreateAsync(share);

@@ -10,7 +10,7 @@ internal sealed class LabPool : IAsyncDisposable
 {
     public const int IoTimeout = 2, WatchdogTimeout = 10;
 
-    /// <summary>For the pools of two nodes in CI, which share the cores with other suites.</summary>
+    /// <summary>For a pool of two hosts in CI, which shares the cores with other suites.</summary>
     public const int LongIoTimeout = 5;
 
     private const string Device = "/dev/sda";
@@ -64,10 +64,10 @@ internal sealed class LabPool : IAsyncDisposable
     {
         var folder = $"pool-{Guid.NewGuid():N}";
         await share.Server.DoAsync($"mkdir {LabShare.Exported}/{folder}");
-        var pool = new LabPool(share.Run, null, $"{LabClient.Mounted}/{folder}", "--messages http", share.BootAsync);
+        var pool = new LabPool(share.Run, null, $"{LabClient.Mounted}/{folder}", "", share.BootAsync);
         try
         {
-            await pool.StartAsync([2, 3], $"domain create --domain {pool._place} --io-timeout {LongIoTimeout} --kind file");
+            await pool.StartAsync([2, 3], $"domain create --domain {pool._place} --io-timeout {IoTimeout} --kind file");
             return pool;
         }
         catch
