@@ -101,6 +101,14 @@ start_second_host() {
     wait_for h2 has_role following http://127.0.0.1:7402/v1/status && wait_for h2 spm status --on h2
 }
 
+has_problem() { spm health --json | jq -e --arg code "$1" 'first(.problems[] | select(.code == $code))' >found.json; }
+
+# problem CODE : waits for that problem, and prints it.
+problem() { wait_for main has_problem "$1" && jq -c . found.json; }
+
+# doctor_passes PLACE : the doctor finds nothing wrong there. It fails anyway, because the host has no watchdog.
+doctor_passes() { spm doctor --json | jq -e --arg place "$1" 'all(.findings[] | select(.place == $place); .ok)'; }
+
 use_address() {
     ip address flush dev lo scope global
     ip address add "$1/32" dev lo
