@@ -36,7 +36,7 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
             var log = JournalLog.Read((await ReadSegmentAsync(header.Index, segment)).Span, header, Geometry.SectorSize);
             foreach (var block in log.Blocks.Where(block => block.Commit is not null))
             {
-                // A commit writes its block before it checks the headers, so a newer last block may have been written after a revert.
+                // A revert may have come between a commit's check of the headers and its block, so a newer last block proves nothing.
                 var version = VersionOf(block);
                 if (version == known || (version > known && block != log.Unsettled))
                 {

@@ -3,7 +3,8 @@ using OvirtSpm.Simulation.Pool;
 namespace OvirtSpm.Simulation.Campaigns;
 
 /// <summary>Many seeds, one world per thread at a time, until all are done, one fails or the caller stops them.</summary>
-internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false)
+internal sealed class Campaign(
+    ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false)
 {
     private readonly Lock guard = new();
     private long next = -1;
@@ -31,7 +32,7 @@ internal sealed class Campaign(ulong firstSeed, int seeds, int hosts = 3, bool c
         while (Interlocked.Increment(ref next) is var index && index < seeds && Failure is null && !stop.IsCancellationRequested)
         {
             var seed = firstSeed + (ulong)index;
-            var run = new PoolRun(seed, hosts, cuts, quick, uploads);
+            var run = new PoolRun(seed, hosts, cuts, quick, uploads, reverts);
             string? verdict = null;
             try
             {

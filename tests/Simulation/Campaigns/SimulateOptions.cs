@@ -14,8 +14,11 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
     /// <summary>A host writes an upload in place of the SPM.</summary>
     public bool Uploads { get; init; }
 
+    /// <summary>The LUN is reverted, or only seems to be.</summary>
+    public bool Reverts { get; init; }
+
     public const string Usage = """
-        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--uploads] [--trace]
+        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--uploads] [--reverts] [--trace]
           whole nodes on a virtual disk, clock and network: half an hour of faults for each seed, checked after every event
           --seeds N   how many seeds (1000)
           --seed S    the first one (1)
@@ -23,6 +26,7 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
           --cuts      the network between the hosts fails in parts, too
           --quick     90 s with quick takeover, fence agents, and an SPM that stalls again and again
           --uploads   instead of random faults, a host writes an upload in place of the SPM, and a write hangs
+          --reverts   instead of random faults, the LUN is reverted to a snapshot, or late writes make it look older
           --trace     print everything that happens; for one seed
         """;
 
@@ -46,6 +50,9 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
                     continue;
                 case "--uploads":
                     options = options with { Uploads = true };
+                    continue;
+                case "--reverts":
+                    options = options with { Reverts = true };
                     continue;
                 case "--seeds" when number is > 0 and <= 100_000_000:
                     options = options with { Seeds = (int)number };

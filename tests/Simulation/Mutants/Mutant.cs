@@ -16,8 +16,21 @@ internal sealed record Mutant(
     /// <summary>Looked for where a host writes an upload in place of the SPM.</summary>
     public bool Uploads { get; init; }
 
+    /// <summary>Looked for where the LUN is reverted, or only seems to be.</summary>
+    public bool Reverts { get; init; }
+
     public static IReadOnlyList<Mutant> All { get; } =
     [
+        new("revert-repaired", "R57: the SPM repairs a reverted LUN from memory",
+            "src/Storage/Block", "Spm/PoolWorker.cs",
+            "Reverts is not null && await Reverts.RunAsync()", "Reverts is null && await Reverts!.RunAsync()") { Reverts = true },
+        new("own-block-trusted", "R57: the block that a commit has written after the revert hides the revert",
+            "src/Coordination", "JournalPlace.cs", "version > known && block != log.Unsettled", "version > known") { Reverts = true },
+        new("revert-unseen-by-followers", "R57: only a host that writes metadata checks for a revert",
+            "src/Storage/Block", "Domain/SharedMetadataRead.cs",
+            "if (reverts is not null)", "if (reverts is not null && expected == default)") { Reverts = true },
+        new("late-headers-are-a-revert", "R57: two older headers count as a revert, whatever the journal has",
+            "src/Storage/Block", "Domain/RevertCheck.cs", " && await domain.Journal.EndsBeforeAsync(known)", "") { Reverts = true },
         new("bad-vote-is-empty", "R29: a vote that cannot be believed is read as 'never voted'",
             "src/Leases", "OnDisk/BallotBlock.cs",
             "return neverUsed || checksum == LeaseCrc.Compute(sector[..ChecksumOffset]) ? RecordError.None : RecordError.WrongChecksum;",

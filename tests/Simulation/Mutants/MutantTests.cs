@@ -44,6 +44,7 @@ public partial class MutantTests(ITestOutputHelper output)
             { Cuts: true } => ["--cuts", "--hosts", "5"],
             { Deposes: true } => ["--quick"],
             { Uploads: true } => ["--uploads"],
+            { Reverts: true } => ["--reverts"],
             _ => [],
         };
         var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root);

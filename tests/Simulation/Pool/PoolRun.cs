@@ -10,7 +10,8 @@ internal sealed class PoolRun
     /// <param name="cuts">The network between the hosts fails in parts, too: fewer other faults, then cuts alone.</param>
     /// <param name="quick">Quick takeover and fencing, in a short and dense world where the SPM stalls again and again.</param>
     /// <param name="uploads">One scripted upload and its fault, instead of random faults.</param>
-    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false)
+    /// <param name="reverts">One scripted revert or late write, instead of random faults.</param>
+    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false)
     {
         faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
         // No regression seed is 6 modulo 8, so the race changes none of their histories.
@@ -39,6 +40,7 @@ internal sealed class PoolRun
             IsQuick = quick,
             HasHeartbeats = cuts,
             HasUploads = uploads,
+            HasReverts = reverts,
         };
         World = new PoolWorld(options, seed);
         faults = new PoolFaults(World, weakness);
@@ -49,6 +51,13 @@ internal sealed class PoolRun
     /// <exception cref="SimulationFailure">A checker objects.</exception>
     public void Run()
     {
+        if (World.Options.HasReverts)
+        {
+            faults.Heal();
+            new RevertScenario(World, RevertScenario.FaultOf(World.Seed)).Run();
+            return;
+        }
+
         if (World.Options.HasUploads)
         {
             RunUpload();

@@ -9,6 +9,9 @@ internal enum RevertFault
     /// <summary>A commit follows the revert at once.</summary>
     RevertBeforeCommit,
 
+    /// <summary>The revert comes after a commit's first check of the headers, and before its journal block.</summary>
+    RevertDuringCommit,
+
     /// <summary>The SPM's machine is off, so only followers can notice the revert.</summary>
     RevertWithoutSpm,
 

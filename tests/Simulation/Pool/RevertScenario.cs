@@ -75,12 +75,33 @@ internal sealed class RevertScenario(PoolWorld world, RevertFault fault)
 
         // The other checkers presume storage that keeps what it has acknowledged.
         (world.IsReverted, world.Disk.Landed) = (true, null);
-        snapshot();
-        if (fault == RevertFault.RevertBeforeCommit)
+        if (fault == RevertFault.RevertDuringCommit)
+        {
+            BeforeJournalWrite(spm, snapshot);
+        }
+        else
+        {
+            snapshot();
+        }
+
+        if (fault is RevertFault.RevertBeforeCommit or RevertFault.RevertDuringCommit)
         {
             var extend = new ExtendVolumeRequest(3 * SizeBytes, null, null, null) { Volume = volume };
             Demand(FailoverScenario.Ask(world, extend) is not null, "a change of the reverted LUN was acknowledged");
         }
+    }
+
+    private void BeforeJournalWrite(PoolHost spm, Action act)
+    {
+        var (issuing, journal) = (spm.Path.Issuing, world.Domain.Layout.Journal);
+        spm.Path.Issuing = io =>
+        {
+            if (io.Overlaps(world.Places.Spm + journal.OffsetBytes, (int)journal.SizeBytes))
+            {
+                spm.Path.Issuing = issuing;
+                act();
+            }
+        };
     }
 
     private void DemandHalt()

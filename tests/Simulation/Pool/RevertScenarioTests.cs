@@ -15,6 +15,10 @@ public class RevertScenarioTests
 
     [Theory]
     [MemberData(nameof(IsQuick))]
+    public void A_journal_block_that_follows_a_revert_does_not_hide_it(bool isQuick) => Run(RevertFault.RevertDuringCommit, isQuick);
+
+    [Theory]
+    [MemberData(nameof(IsQuick))]
     public void No_follower_takes_over_a_reverted_LUN(bool isQuick) => Run(RevertFault.RevertWithoutSpm, isQuick);
 
     [Theory]
