@@ -18,13 +18,20 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
     /// <summary>Calls that read something.</summary>
     public int Looks => looks;
 
+    /// <summary>Called with the directory; its task is awaited.</summary>
+    public Func<string, Task> BeforeList { get; set; } = _ => Task.CompletedTask;
+
     public string Path => inner.Path;
 
     public string? WhyNotShared { get; init; } = inner.WhyNotShared;
 
     public bool CanPunchHoles => inner.CanPunchHoles;
 
-    public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => Look(() => inner.ListAsync(folder, texts));
+    public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => Look(async () =>
+    {
+        await BeforeList(folder);
+        return await inner.ListAsync(folder, texts);
+    });
 
     public Task<ImageEntry?> StatAsync(string path) => Look(() => inner.StatAsync(path));
 

@@ -134,7 +134,8 @@ static class PoolRoutes
     {
         if (request.OnlyReads)
         {
-            return Results.Ok(await (request is JournalRequest or GarbageRequest or CheckDomainRequest ? ReadAsync(node, http, request, reading) : request.AskAsync(node)));
+            return Results.Ok(await (request is JournalRequest or GarbageRequest or CheckDomainRequest
+                ? ReadAsync(node, http, request, reading) : request.AskAsync(node, stop: http.HttpContext.RequestAborted)));
         }
         Operators.Announce(http, request);
         if (request is ITaskRequest work && TaskRoutes.IsAsync(http))

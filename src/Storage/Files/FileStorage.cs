@@ -7,6 +7,9 @@ namespace OvirtSpm.Storage.Files;
 /// <param name="Settings">Null for an oVirt domain that has not been adopted.</param>
 sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings? Settings)
 {
+    /// <summary>Half of <see cref="Kernel.ShareThreads"/>, so that no other call queues behind a scan.</summary>
+    const int FoldersAtOnce = 16;
+
     public Guid Uuid => Description.Domain;
 
     /// <summary>Null for a reader that has not opened the domain's records.</summary>
@@ -25,7 +28,7 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
         return new FileStorage(share, description!, await SettingsAsync(share));
     }
 
-    public async Task<FileTable> VolumesAsync() => new(FileCatalogue.Read(Uuid, await FoldersAsync()));
+    public async Task<FileTable> VolumesAsync(CancellationToken stop = default) => new(FileCatalogue.Read(Uuid, await FoldersAsync(stop)));
 
     /// <summary>F2: whether a program on any host has the file locked.</summary>
     public bool IsOpen(FileVolume volume)
@@ -44,8 +47,8 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
     }
 
     /// <summary>Lists every directory in <c>images</c>.</summary>
-    public async Task<IReadOnlyList<ImageFolder>> FoldersAsync() =>
-        Cache is null ? await ReadFoldersAsync(await FolderNamesAsync()) : await Cache.ReadAsync(rereadAll: true);
+    public async Task<IReadOnlyList<ImageFolder>> FoldersAsync(CancellationToken stop = default) =>
+        Cache is null ? await ReadFoldersAsync(await FolderNamesAsync(), _ => { }, stop) : await Cache.ScanAsync(stop);
 
     /// <summary>R54: all volumes, with only the directories read again that the SPM has changed. File sizes may be outdated.</summary>
     /// <param name="reference">A volume whose chain is read in any case.</param>
@@ -72,20 +75,32 @@ sealed record FileStorage(IShare Share, DomainMetadata Description, PoolSettings
         return [.. entries.Where(entry => entry.Kind == EntryKind.Folder).Select(entry => entry.Name)];
     }
 
-    /// <summary>Reads as many directories at once as the share allows. One that was deleted meanwhile is skipped.</summary>
-    public async Task<IReadOnlyList<ImageFolder>> ReadFoldersAsync(IEnumerable<string> names)
+    /// <summary>Reads several directories at once. One that was deleted meanwhile is skipped.</summary>
+    /// <param name="onRead">Called for each directory as soon as it has been read.</param>
+    public async Task<IReadOnlyList<ImageFolder>> ReadFoldersAsync(
+        IEnumerable<string> names, Action<ImageFolder> onRead, CancellationToken stop)
     {
-        var read = await Task.WhenAll(names.Select(async name =>
-        {
-            var entries = await Share.ListAsync($"{DomainFiles.Images}/{name}", VolumeText.Suffix);
-            return entries is null ? null : new ImageFolder(name, entries);
-        }));
+        List<string> wanted = [.. names];
+        var (read, taken) = (new ImageFolder?[wanted.Count], -1);
+        await Task.WhenAll(Enumerable.Range(0, Math.Min(FoldersAtOnce, wanted.Count)).Select(_ => ReadNextAsync()));
         return [.. read.OfType<ImageFolder>()];
+
+        async Task ReadNextAsync()
+        {
+            while (Interlocked.Increment(ref taken) is var index && index < wanted.Count)
+            {
+                stop.ThrowIfCancellationRequested();
+                if (await Share.ListAsync($"{DomainFiles.Images}/{wanted[index]}", VolumeText.Suffix) is { } entries)
+                {
+                    onRead(read[index] = new ImageFolder(wanted[index], entries));
+                }
+            }
+        }
     }
 
-    async Task<FileTable> ReadCachedAsync(FolderCache cache)
+    static async Task<FileTable> ReadCachedAsync(FolderCache cache)
     {
-        var table = new FileTable(FileCatalogue.Read(Uuid, await cache.ReadAsync(rereadAll: false)));
+        var table = await cache.ReadAsync();
         // A damaged volume is read every time, because a repair by hand announces nothing.
         cache.Forget(table.All.Where(volume => volume.Problems.Count > 0).Select(volume => table.File(volume.Uuid)!));
         return table;

@@ -11,7 +11,8 @@ sealed class FileTakeover(FileDomain domain, TimeProvider clock, PoolCounters co
         try
         {
             _ = await domain.ReadTimingAsync();
-            _ = await domain.Storage.VolumesAsync();
+            // The predecessor waits only a second for this answer, so reading the volumes is left to the takeover.
+            _ = await domain.Storage.FolderNamesAsync();
             return null;
         }
         catch (Exception failed) when (failed is IOException or Refusal)

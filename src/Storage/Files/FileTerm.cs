@@ -128,7 +128,8 @@ sealed class FileTerm : ITerm
             {
                 await term.changes.BeginAsync();
             }
-            term.Volumes = await domain.Storage.VolumesAsync();
+            entry.Dispose();
+            term.Volumes = await ReadVolumesAsync(domain, fence);
             return new TermStart.Begun(term);
         }
         catch (Exception failed) when (failed is IOException or Refusal)
@@ -136,6 +137,24 @@ sealed class FileTerm : ITerm
             fence.Close(failed.Message);
             return new TermStart.Failed(failed.Message);
         }
+    }
+
+    /// <summary>R27: each directory is one step, because the whole scan takes as long as the pool is large.</summary>
+    static async Task<FileTable> ReadVolumesAsync(FileDomain domain, PoolFence fence)
+    {
+        using var abandoned = new CancellationTokenSource();
+        var scan = domain.Storage.VolumesAsync(abandoned.Token);
+        while (!scan.IsCompleted)
+        {
+            if (fence.ClosedBecause is { } why)
+            {
+                abandoned.Cancel();
+                throw Refusal.NotLeader(why);
+            }
+            using var step = fence.Enter();
+            await Task.WhenAny(scan, domain.Storage.Cache!.NextRead);
+        }
+        return await scan;
     }
 
     public async Task RunAsync()

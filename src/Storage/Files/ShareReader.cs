@@ -18,10 +18,10 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (CheckDomainRequest _) => await ShareCheck.RunAsync(storage, pool))
         .On(async (ListLeasesRequest _) => await new LeaseDirectory(await pool()).ListAsync())
         .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
-        .On(async (ListVolumesRequest asked) =>
+        .On(async (ListVolumesRequest asked, IProgress<double>? _, CancellationToken stop) =>
         {
             var opened = await storage();
-            var table = asked.StaleSizes == true ? await opened.RecentAsync() : await opened.VolumesAsync();
+            var table = asked.StaleSizes == true ? await opened.RecentAsync() : await opened.VolumesAsync(stop);
             var (view, users) = await ReadViewAsync(opened, table, pool);
             return (IReadOnlyList<VolumeReply>)[.. view.Volumes.Select(volume => view.Describe(volume, users(volume)))];
         })

@@ -45,23 +45,12 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         {
             return null;
         }
-        try
+        var entries = FolderListing.Read(At(folder), name => StatusOf($"{At(folder)}/{name}") is { } found ? Describe(name, found) : null);
+        if (entries is null || texts is null)
         {
-            return
-            [
-                // An unreadable directory must not be mistaken for an empty one.
-                .. new DirectoryInfo(At(folder)).EnumerateFileSystemInfos("*", new EnumerationOptions { AttributesToSkip = 0, IgnoreInaccessible = false })
-                    .Select(entry => texts is null ? new ImageEntry(entry.Name, KindOf(entry)) : Read($"{folder}/{entry.Name}", entry.Name, texts)).OfType<ImageEntry>(),
-            ];
+            return entries;
         }
-        catch (DirectoryNotFoundException)
-        {
-            return null;
-        }
-        catch (UnauthorizedAccessException refused)
-        {
-            throw new IOException(refused.Message, refused);
-        }
+        return [.. entries.Select(entry => Read($"{folder}/{entry.Name}", entry.Name, texts)).OfType<ImageEntry>()];
     });
 
     public Task<ImageEntry?> StatAsync(string path) => threads.RunAsync(() =>
@@ -378,9 +367,6 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     static ImageEntry Describe(string name, FileStatus status) => new(
         name, (status.Mode & Libc.S_IFMT) switch { Libc.S_IFREG => EntryKind.File, Libc.S_IFDIR => EntryKind.Folder, _ => EntryKind.Other },
         (long)status.Size, (long)status.Blocks * 512, status.Inode);
-
-    static EntryKind KindOf(FileSystemInfo entry) =>
-        entry.Attributes.HasFlag(FileAttributes.ReparsePoint) ? EntryKind.Other : entry is DirectoryInfo ? EntryKind.Folder : EntryKind.File;
 
     /// <summary>Makes the changes to a directory's entries durable.</summary>
     static void Flush(string folder)

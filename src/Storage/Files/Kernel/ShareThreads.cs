@@ -4,7 +4,7 @@ namespace OvirtSpm.Storage.Files.Kernel;
 internal sealed class ShareThreads(string name) : IDisposable
 {
     /// <summary>The maximum number of concurrent calls to the server.</summary>
-    const int MaxThreads = 16;
+    const int MaxThreads = 32;
 
     readonly Lock gate = new();
     readonly Queue<Action> queue = [];
