@@ -27,6 +27,7 @@ public class DeviceMapperAbiTests
             SAY("target.next", offsetof(struct dm_target_spec, next)); SAY("target.type", offsetof(struct dm_target_spec, target_type));
             SAY("list.next", offsetof(struct dm_name_list, next)); SAY("list.name", offsetof(struct dm_name_list, name));
             SAY("list.uuid", DM_NAME_LIST_FLAG_HAS_UUID); SAY("list.no-uuid", DM_NAME_LIST_FLAG_DOESNT_HAVE_UUID);
+            SAY("flag.uuids", DM_UUID_FLAG);
             SAY("flag.readonly", DM_READONLY_FLAG); SAY("flag.suspend", DM_SUSPEND_FLAG); SAY("flag.table", DM_STATUS_TABLE_FLAG);
             SAY("flag.active", DM_ACTIVE_PRESENT_FLAG); SAY("flag.inactive", DM_INACTIVE_PRESENT_FLAG); SAY("flag.full", DM_BUFFER_FULL_FLAG);
             SAY("flag.lockfs", DM_SKIP_LOCKFS_FLAG); SAY("flag.deferred", DM_DEFERRED_REMOVE); SAY("flag.noflush", DM_NOFLUSH_FLAG);
@@ -51,7 +52,7 @@ public class DeviceMapperAbiTests
             ["name.size"] = Message.NameBytes, ["uuid.size"] = Message.UuidBytes, ["type.size"] = Message.TypeBytes,
             ["target.size"] = Message.TargetBytes, ["target.length"] = Message.TargetLengthAt, ["target.next"] = Message.TargetNextAt, ["target.type"] = Message.TargetTypeAt,
             ["list.next"] = Message.ListNextAt, ["list.name"] = Message.ListNameAt,
-            ["list.uuid"] = Message.ListHasUuid, ["list.no-uuid"] = Message.ListHasNoUuid,
+            ["list.uuid"] = Message.ListHasUuid, ["list.no-uuid"] = Message.ListHasNoUuid, ["flag.uuids"] = Message.WithUuids,
             ["flag.readonly"] = Message.ReadOnly, ["flag.suspend"] = Message.Suspended, ["flag.table"] = Message.StatusTable,
             ["flag.active"] = Message.ActivePresent, ["flag.inactive"] = Message.InactivePresent, ["flag.full"] = Message.BufferFull,
             ["flag.lockfs"] = Message.SkipLockFs, ["flag.deferred"] = Message.DeferredRemove, ["flag.noflush"] = Message.NoFlush,

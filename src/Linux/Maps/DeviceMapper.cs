@@ -28,6 +28,7 @@ sealed class DeviceMapper : IDeviceMapper
 
     readonly DeviceHandle control;
     readonly MapRemovals removals = new(TimeSpan.FromSeconds(5));
+    readonly KnownLayers layers = new();
     FileStream? domainLock;
 
     DeviceMapper(DeviceHandle control) => this.control = control;
@@ -92,9 +93,14 @@ sealed class DeviceMapper : IDeviceMapper
 
     public IReadOnlyList<string> List()
     {
-        var answer = Query(ListDevices, "", "", 0, "maps cannot be listed") ?? throw new IOException("maps cannot be listed.");
+        var answer = Query(ListDevices, "", "", DeviceMapperMessage.WithUuids, "maps cannot be listed")
+            ?? throw new IOException("maps cannot be listed.");
         return [.. DeviceMapperMessage.Names(answer).Select(map => map.Uuid ?? Find(map.Name, "")?.Uuid ?? "").Where(uuid => uuid.Length > 0)];
     }
+
+    /// <remarks>Only the holder of the domain's lock creates its layers, so that process lists the kernel's maps only once.</remarks>
+    public IReadOnlyList<string> LayersOf(string volumeUuid) => domainLock is null
+        ? [.. List().Where(uuid => TailLayers.IsOf(volumeUuid, uuid))] : layers.Of(volumeUuid, List);
 
     /// <summary>Returns the table and status parameters of a map with a single target.</summary>
     /// <remarks>NoFlush keeps a target from writing before it reports, which could block on failed paths.</remarks>
@@ -110,8 +116,11 @@ sealed class DeviceMapper : IDeviceMapper
             : null;
     }
 
-    public void Create(string name, string uuid) =>
+    public void Create(string name, string uuid)
+    {
+        layers.Add(uuid);
         Require(Call(DevCreate, DeviceMapperMessage.Build(name, uuid, 0, 0, [], 0)).Errno, $"map {name} cannot be created");
+    }
 
     public void Load(string uuid, IReadOnlyList<MapTarget> table, bool readOnly) =>
         Require(Call(TableLoad, DeviceMapperMessage.Build("", uuid, readOnly ? DeviceMapperMessage.ReadOnly : 0, 0, table, 0)).Errno, $"the table of map {uuid} cannot be loaded");
@@ -141,6 +150,10 @@ sealed class DeviceMapper : IDeviceMapper
         if (errno != Errno.ENXIO)
         {
             Require(errno, $"map {uuid} cannot be removed");
+        }
+        if (flags != DeviceMapperMessage.DeferredRemove)
+        {
+            layers.Remove(uuid);
         }
         return true;
     }

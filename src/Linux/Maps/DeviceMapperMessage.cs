@@ -20,6 +20,9 @@ internal static class DeviceMapperMessage
 
     public const uint ReadOnly = 1, Suspended = 2, StatusTable = 16, ActivePresent = 32, InactivePresent = 64, BufferFull = 256, SkipLockFs = 1024, NoFlush = 2048, DeferredRemove = 1 << 17;
 
+    /// <summary>Makes a list include the UUIDs. Kernels before 5.13 ignore it.</summary>
+    public const uint WithUuids = 1 << 14;
+
     public const uint ListHasUuid = 1, ListHasNoUuid = 2;
 
     /// <summary>The interface version that every kernel since 2.6 accepts.</summary>

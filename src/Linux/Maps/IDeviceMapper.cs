@@ -11,6 +11,9 @@ internal interface IDeviceMapper
     /// <summary>Uuids of all maps of this machine that have one.</summary>
     IReadOnlyList<string> List();
 
+    /// <summary>Uuids of the maps above a volume's own map. Some of them may no longer exist.</summary>
+    IReadOnlyList<string> LayersOf(string volumeUuid);
+
     /// <summary>Creates a map without a table, which is a device of size zero.</summary>
     void Create(string name, string uuid);
 

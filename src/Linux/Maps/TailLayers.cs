@@ -25,6 +25,9 @@ internal static class TailLayers
     public static bool IsLayer(string uuid) =>
         uuid.StartsWith("LVM-", StringComparison.Ordinal) && uuid.Contains(Guest, StringComparison.Ordinal);
 
+    /// <returns>The UUID of the volume's own map; null if the map is no layer.</returns>
+    public static string? VolumeOf(string uuid) => IsLayer(uuid) ? uuid[..uuid.LastIndexOf(Guest, StringComparison.Ordinal)] : null;
+
     public static bool IsOf(string volumeUuid, string uuid) => uuid.StartsWith(volumeUuid + Guest, StringComparison.Ordinal);
 
     public static bool IsGuest(string uuid) => uuid.EndsWith(Guest, StringComparison.Ordinal);

@@ -30,6 +30,16 @@ public class TailStepTests
             look => Assert.Equal(look.Waiting.Writes > 0 ? TailStep.Drop : TailStep.FailReads, look.Next(limit)));
 
     [Fact]
+    public void R47_a_read_beyond_the_end_fails_at_the_next_poll_unless_a_write_an_extend_or_a_migration_is_awaited()
+    {
+        var read = quiet with { Waiting = new InFlight(1, 0), WaitedFor = TailPoller.Interval };
+        Assert.Equal(TailStep.FailReads, read.Next(limit));
+        Assert.Equal(TailStep.Ask, (read with { Waiting = new InFlight(1, 1) }).Next(limit));
+        Assert.Equal(TailStep.Nothing, (read with { IsAsking = true }).Next(limit));
+        Assert.Equal(TailStep.Nothing, read.NextInStandby(limit, holdsReads: true));
+    }
+
+    [Fact]
     public void Space_is_asked_for_once_and_only_for_writes() =>
         Assert.All(Looks().Where(look => look.Next(limit) == TailStep.Ask), look => Assert.True(look is { Waiting.Writes: > 0, IsAsking: false, IsDropped: false, PoolFull: false }));
 

@@ -33,6 +33,8 @@ internal sealed class FakeDeviceMapper : IDeviceMapper
 
     public IReadOnlyList<string> List() => [.. maps.Keys];
 
+    public IReadOnlyList<string> LayersOf(string volumeUuid) => [.. maps.Keys.Where(uuid => TailLayers.IsOf(volumeUuid, uuid))];
+
     public void Set(MapState state) => maps[state.Uuid] = (state, null, false);
 
     public void Open(int count = 1) => Set(Only with { OpenCount = count });

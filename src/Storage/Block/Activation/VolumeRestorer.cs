@@ -11,10 +11,18 @@ sealed class VolumeRestorer(
     /// <summary>The slots of volumes that are yet to be restored. They stay held until the volume is served or given up.</summary>
     readonly HashSet<int> waiting = [];
 
+    /// <summary>A restore that has got no further for this long is stuck.</summary>
+    static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(5);
+
     volatile bool restored;
+    long progressedAt = long.MinValue;
 
     /// <summary>Every active volume has been restored or given up. Until then, writes held in the kernel may be unattended.</summary>
     public bool HasRestored => restored;
+
+    /// <summary>R31: held writes are attended, or soon will be, because the restore is getting from one volume to the next.</summary>
+    public bool AttendsHolds =>
+        restored || (Volatile.Read(ref progressedAt) is not long.MinValue and var at && clock.GetElapsedTime(at) < StepLimit);
 
     /// <summary>The volumes that wait for a device. Their guests still need their backing volumes.</summary>
     public IReadOnlyList<Guid> Postponed { get; private set; } = [];
@@ -117,6 +125,7 @@ sealed class VolumeRestorer(
                 }
                 await exporter.ServeAsync(view, volume, slot, mode == ActivationMode.ReadOnly, again: true);
                 waiting.Remove(slot);
+                Volatile.Write(ref progressedAt, clock.GetTimestamp());
                 log.Info($"serving volume {volume.Name} again");
             }
             catch (Exception broken) when (broken is Refusal or IOException or ArgumentException)

@@ -142,6 +142,6 @@ static class VolumeGroupParts
         activator.Exporter.Mapped is { MapsNew: true } mapped && (mapped.HoldsNew || mapped.HasHolds(domain.Group.Uuid))
         ? HoldGuard.Start(
             TimeSpan.FromSeconds(options.HoldLimitSeconds), DeviceMapper.LockOf(domain.Uuid), LvmDeviceName.UuidsOf(domain.Group.Uuid),
-            () => activator.Restorer.HasRestored, ThisHost.BootClock, log)
+            () => activator.Restorer.AttendsHolds, ThisHost.BootClock, log)
         : null;
 }

@@ -15,7 +15,7 @@ static class TailRemoval
         {
             return false;
         }
-        var below = mapper.List().Where(uuid => TailLayers.IsOf(volume.Uuid, uuid) && uuid != guest.Uuid).ToList();
+        var below = mapper.LayersOf(volume.Uuid).Where(uuid => uuid != guest.Uuid).ToList();
         var resumed = ResumeHolds(mapper, below);
         if (state is not null && !mapper.Remove(guest.Uuid))
         {

@@ -386,5 +386,5 @@ internal sealed class TailStack
     private static MapState Require(IDeviceMapper mapper, string uuid) => mapper.Find(uuid) ?? throw new IOException($"another program removed map {uuid}");
 
     private static List<MapState> LayersOf(IDeviceMapper mapper, string volumeUuid) =>
-        [.. mapper.List().Where(uuid => TailLayers.IsOf(volumeUuid, uuid)).Select(mapper.Find).OfType<MapState>()];
+        [.. mapper.LayersOf(volumeUuid).Select(mapper.Find).OfType<MapState>()];
 }

@@ -65,8 +65,8 @@ internal sealed record TailState(
         var isLate = WaitedFor >= holdLimit || Reshaping >= ReshapeTimeout;
         if (Waiting.Writes == 0)
         {
-            // Reads beyond the end never cause an extend.
-            return isLate ? TailStep.FailReads : TailStep.Nothing;
+            // R47: reads beyond the end never cause an extend, and the host's scanners issue them to one map after another.
+            return isLate || (WaitedFor > TimeSpan.Zero && !IsAsking) ? TailStep.FailReads : TailStep.Nothing;
         }
         // R15: without an extend, the held writes are released into the reserve.
         return isLate || PoolFull ? TailStep.Drop : IsAsking ? TailStep.Nothing : TailStep.Ask;

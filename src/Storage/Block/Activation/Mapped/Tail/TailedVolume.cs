@@ -16,9 +16,7 @@ internal sealed partial class TailedVolume : IMappedVolume
     /// <summary>The interval between checks for a hold that another program has resumed.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// How long further stray reads fail promptly once the first has reached the hold limit: a device scan issues several in a row.
-    /// </summary>
+    /// <summary>How long stray reads fail at each poll: a device scan issues several in a row.</summary>
     private static readonly TimeSpan FailStraysFor = TimeSpan.FromSeconds(5);
 
     /// <summary>How long it may take QEMU to report the writes that a drop has failed.</summary>
@@ -291,16 +289,19 @@ internal sealed partial class TailedVolume : IMappedVolume
     /// </summary>
     private void FailStrayReads(long now)
     {
-        if (_straySince is not { } since || _stack.IsStandby || _clock.GetElapsedTime(since, now) < _options.HoldLimit)
+        if (_straySince is not { } since || _stack.IsStandby)
         {
             return;
         }
-        if (_clock.GetElapsedTime(since, now) > _options.HoldLimit + FailStraysFor || !_stack.HasStrayOpener())
+        if (_clock.GetElapsedTime(since, now) > FailStraysFor + _options.HoldLimit || !_stack.HasStrayOpener())
         {
             _straySince = null;
-            return;
         }
-        _stack.Fail();
+        // A guest's write fails if it arrives in this instant, so a program that keeps the hold open then has to wait for the hold limit.
+        else if (_clock.GetElapsedTime(since, now) <= FailStraysFor)
+        {
+            _stack.Fail();
+        }
     }
 
     /// <summary>
