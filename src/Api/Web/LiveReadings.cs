@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Web;
@@ -136,11 +137,12 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     /// <summary>
     /// Shows a warning while a read hangs. On a LUN that has lost its paths, a read may take minutes to fail, or never return.
     /// </summary>
-    async Task<T> OfLunAsync<T>(string what, Task<T> read)
+    /// <param name="probe">For a read that grows with the pool.</param>
+    async Task<T> OfLunAsync<T>(string what, Task<T> read, Func<CancellationToken, Task>? probe = null)
     {
         try
         {
-            return await read.WaitAsync(ReadTimeout, clock);
+            return await (probe is null ? read.WaitAsync(ReadTimeout, clock) : ProbedWait.ForAsync(read, probe, ReadTimeout, clock));
         }
         catch (TimeoutException)
         {
@@ -214,7 +216,7 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync(new ListVolumesRequest()));
+            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync(new ListVolumesRequest()), _ => pool.HostsAsync());
             disks = new DiskIndex(volumes);
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }

@@ -22,7 +22,8 @@ static class EveryDomain
         return scope switch
         {
             DomainScope.WholeHost host => await host.RunAsync(route),
-            DomainScope.Concurrent all => Print(command, await DomainQuery.AskAsync(route.All, (one, _) => RunAsync(one), all.Timeout)),
+            DomainScope.Concurrent all => Print(command, await DomainQuery.AskAsync(
+                route.All, (one, _) => RunAsync(one), all.Timeout, DomainQuery.ProbeOf(TokenClient.OfUser))),
             DomainScope.Sequential => Print(command, await InTurnAsync(route, RunAsync)),
             _ => null,
         };

@@ -16,7 +16,8 @@ static class GatewayRoutes
     {
         Task<Answer<HostDomain, string>[]> AskAllAsync(HttpContext http, string target) => DomainQuery.AskAsync(
             nodes.Domains.All, (domain, stop) => nodes.GetAsync(domain, target, NodeLinks.CallerOf(http), stop),
-            target.StartsWith("/v1/health", StringComparison.Ordinal) ? DomainQuery.HealthTimeout : null);
+            target.StartsWith("/v1/health", StringComparison.Ordinal) ? DomainQuery.HealthTimeout : null,
+            (domain, stop) => nodes.GetAsync(domain, "/v1/leases/held", NodeLinks.CallerOf(http), stop));
 
         PageRoutes.MapFilesAndSession(app);
         ApiDocument.Map(app);

@@ -147,7 +147,9 @@ sealed class AttachPlan(
                 && Guid.TryParse(volume.Image, out _));
 
         var returning = await ReadAsync(address, new ListVolumesRequest());
-        var answers = await DomainQuery.AskAsync(host.All, (domain, _) => AskAsync(domain, new ListVolumesRequest()), StorageTimeout);
+        var answers = await DomainQuery.AskAsync(
+            host.All, (domain, _) => AskAsync(domain, new ListVolumesRequest()), StorageTimeout,
+            (domain, _) => AskAsync(domain, new ShowLeasesRequest()));
         foreach (var silent in answers.Where(answer => answer.Failure is not null))
         {
             CommandContext.Note($"warning: it is unknown whether domain '{silent.Domain.Name}' has disks or guests of the new one, too: "

@@ -6,6 +6,7 @@ namespace OvirtSpm.Workflows.Domains;
 sealed record Answer<TDomain, T>(TDomain Domain, T? Value, Refusal? Failure);
 
 /// <summary>Sends a request to several domains at once. By default, each has <see cref="Timeout"/> to reply.</summary>
+/// <remarks>A domain that passes a probe within that time is waited for, because most requests take longer in a large one.</remarks>
 static class DomainQuery
 {
     /// <summary>A node opens its socket only after its storage.</summary>
@@ -28,34 +29,48 @@ static class DomainQuery
 
     public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
         ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
-        AskAsync(domains, async (domain, _) =>
+        AskAsync(domains, async (domain, stop) =>
         {
             await using var node = connect(domain.Url);
-            return await ask(node);
-        }, timeout);
+            // Closing the connection tells the node that its work has been abandoned.
+            return await ask(node).WaitAsync(stop);
+        }, timeout, ProbeOf(connect));
+
+    public static Func<DomainNode, CancellationToken, Task> ProbeOf(ConnectNode connect) => async (domain, stop) =>
+    {
+        await using var node = connect(domain.Url);
+        await ProbedWait.ProbeAsync(node, stop);
+    };
 
     public static async Task<Answer<DomainNode, T>> AskOneAsync<T>(
         ConnectNode connect, string url, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
         (await AskAsync(connect, [new DomainNode("", url)], ask, timeout))[0];
 
+    /// <param name="probe">Null if the timeout covers the whole request.</param>
     public static async Task<Answer<TDomain, T>[]> AskAsync<TDomain, T>(
-        IEnumerable<TDomain> domains, Func<TDomain, CancellationToken, Task<T>> ask, TimeSpan? timeout = null)
+        IEnumerable<TDomain> domains, Func<TDomain, CancellationToken, Task<T>> ask, TimeSpan? timeout = null,
+        Func<TDomain, CancellationToken, Task>? probe = null)
     {
-        using var limit = new CancellationTokenSource();
-        var (time, stop) = (timeout ?? Timeout, limit.Token);
+        var (time, allSent) = (timeout ?? Timeout, new TaskCompletionSource());
         var answers = Task.WhenAll([.. domains.Select(AnswerAsync)]);
         // Start the timeout only now, so that this process's startup time does not count against the nodes.
-        limit.CancelAfter(time);
+        allSent.SetResult();
         return await answers;
 
         async Task<Answer<TDomain, T>> AnswerAsync(TDomain domain)
         {
+            using var abandoned = new CancellationTokenSource();
             try
             {
-                return new(domain, await ask(domain, stop).WaitAsync(stop), null);
+                var work = ask(domain, abandoned.Token);
+                await allSent.Task;
+                var value = probe is null || time == System.Threading.Timeout.InfiniteTimeSpan
+                    ? await work.WaitAsync(time) : await ProbedWait.ForAsync(work, stop => probe(domain, stop), time, TimeProvider.System);
+                return new(domain, value, null);
             }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            catch (TimeoutException)
             {
+                abandoned.Cancel();
                 return new(domain, default, Refusal.Unavailable($"no response within {time.TotalSeconds:0.#} s. Check its storage."));
             }
             catch (Refusal refused)

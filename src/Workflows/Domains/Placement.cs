@@ -14,7 +14,7 @@ sealed record Placement(
 
     public static Task<Answer<DomainNode, Placement>[]> SurveyAsync(
         ConnectNode connect, IEnumerable<DomainNode> domains, TimeSpan? timeout = null) =>
-        DomainQuery.AskAsync(domains, (domain, _) => ReadAsync(connect, domain), timeout);
+        DomainQuery.AskAsync(domains, (domain, _) => ReadAsync(connect, domain), timeout, DomainQuery.ProbeOf(connect));
 
     /// <param name="preferred">The domains that have the new volume's parent or source.</param>
     public static async Task<DomainNode> ChooseAsync(
@@ -26,6 +26,10 @@ sealed record Placement(
             var code = answers.Any(answer => answer.Failure is not null) ? RefusalCode.Unavailable : RefusalCode.NoSpace;
             throw new Refusal(code, "no shared domain can take a new disk: each is closed, full or not responding. "
                 + "See 'spm domain list', or specify --domain.");
+        }
+        foreach (var silent in answers.Where(answer => answer.Failure is not null))
+        {
+            context.Note($"domain '{silent.Domain.Name}' was not considered: {silent.Failure!.Message}");
         }
         context.Note($"using domain '{chosen.Node.Name}'");
         return chosen.Node;
