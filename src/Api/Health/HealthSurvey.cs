@@ -4,13 +4,9 @@ namespace OvirtSpm.Api.Health;
 /// <param name="volumesLast">For how long a list of the volumes is used again, at least.</param>
 sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumesLast = default)
 {
-    /// <summary>However often the health is asked for, listing the volumes takes only this share of the storage's time.</summary>
-    const int VolumesShare = 20;
-
     readonly SharedRead<IReadOnlyList<HostReply>> hosts = new(pool.HostsAsync, clock);
     readonly SharedRead<IReadOnlySet<int>?> heldHostIds = new(pool.HeldHostIdsAsync, clock);
-    readonly SharedRead<IReadOnlyList<VolumeReply>> volumes = new(() => pool.VolumesAsync(ListVolumesRequest.WithoutSizes), clock);
-    Listing? last;
+    readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
     public async Task<PoolState> ReadAsync()
     {
@@ -29,7 +25,7 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         if (unread.Count > 0 || !ProblemList.NeedsDisks(state))
         {
             // Storage that does not respond would only delay the verdict again.
-            return state with { Disks = unread.Count > 0 ? last?.Disks : null };
+            return state with { Disks = unread.Count > 0 ? volumes.Last : null };
         }
         return state with { Disks = await ReadDisksAsync(unread) };
     }
@@ -53,20 +49,21 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
 
     async Task<DiskIndex?> ReadDisksAsync(Dictionary<string, string> unread)
     {
-        if (last is { } known && clock.GetElapsedTime(known.ReadAt) < known.Lasts)
+        try
         {
-            return known.Disks;
+            return await volumes.ReadAsync();
         }
-        var began = clock.GetTimestamp();
-        if (await TryAsync("the volumes", volumes, unread) is { } listed)
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
         {
-            var lasts = clock.GetElapsedTime(began) * VolumesShare;
-            last = new Listing(new DiskIndex(listed), clock.GetTimestamp(), lasts > volumesLast ? lasts : volumesLast);
+            unread["the volumes"] = failed.Message;
         }
-        return last?.Disks;
+        catch (TimeoutException)
+        {
+            // The hosts have just been read from the same storage.
+            unread["the volumes"] = $"listing them has taken more than {HostAnswer.Timeout.TotalSeconds:0} s, and goes on";
+        }
+        return volumes.Last;
     }
-
-    sealed record Listing(DiskIndex Disks, long ReadAt, TimeSpan Lasts);
 
     /// <summary>Concurrent callers share one read, so that reads do not pile up on storage that hangs.</summary>
     sealed class SharedRead<T>(Func<Task<T>> read, TimeProvider clock)

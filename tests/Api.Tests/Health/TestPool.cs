@@ -26,6 +26,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
     public int VolumeListings { get; private set; }
 
+    public TimeSpan ListingTakes { get; set; }
+
     /// <summary>The requests that the hosts have sent to each other.</summary>
     public int Calls { get; private set; }
 
@@ -40,6 +42,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
     public IPoolSource SeenFrom(int hostId) => new Source(this, this[hostId]);
 
     public async Task<HealthReply> JudgeAsync(int on = 1) => ProblemList.Of(await new HealthSurvey(SeenFrom(on), clock).ReadAsync());
+
+    Task DelayAsync(TimeSpan time) => Task.Delay(time, clock);
 
     HostReport ReportOf(TestHost host)
     {
@@ -69,12 +73,12 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
         public Task<IReadOnlySet<int>?> HeldHostIdsAsync() =>
             Task.FromResult<IReadOnlySet<int>?>(pool.Hosts.Where(host => host.HoldsHostId).Select(host => host.Id).ToHashSet());
 
-        public Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request)
+        public async Task<IReadOnlyList<VolumeReply>> VolumesAsync(ListVolumesRequest request)
         {
             pool.VolumeListings++;
+            await pool.DelayAsync(pool.ListingTakes);
             var tops = pool.Guests.ConvertAll(guest => guest.Top);
-            return Task.FromResult<IReadOnlyList<VolumeReply>>(
-                [.. tops, tops[0] with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }]);
+            return [.. tops, tops[0] with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }];
         }
 
         public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Task.FromResult(request.Choose(pool.Events));
