@@ -89,9 +89,10 @@ static class DomainList
         {
             return row with { Status = status with { Health = PoolHealth.OfOneNode(status, "the domain is unavailable") } };
         }
-        var answer = await DomainQuery.AskOneAsync(
-            TokenClient.OfUser, route.Get(row.Name).Url, async node => await PoolHealth.ReadAsync(await node.OnAsync(on)),
-            DomainQuery.StatusHealthTimeout);
+        await using var node = TokenClient.OfUser(route.Get(row.Name).Url);
+        var answers = await DomainQuery.AskAsync(
+            [node], async (asked, _) => await PoolHealth.ReadAsync(await asked.OnAsync(on)), DomainQuery.StatusHealthTimeout);
+        var answer = answers[0];
         var health = answer.Value ?? PoolHealth.OfOneNode(status, PoolHealth.WhyUnread(answer.Failure!));
         return row with { Status = status with { Health = health } };
     }

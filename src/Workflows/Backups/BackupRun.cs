@@ -65,7 +65,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             return;
         }
         // A domain whose storage hangs must not delay the others.
-        foreach (var (node, _, silence) in await Placement.SurveyAsync(context.Connect, nodes))
+        foreach (var (node, _, silence) in await Placement.SurveyAsync(context.Connect, nodes, DomainQuery.ScanTimeout))
         {
             try
             {
@@ -153,7 +153,8 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     {
         var (all, own) = (context.Domains.All, domains[0].Node.Url);
         var uncovered = CoversHost || all.All(domain => domain.Url != own) ? [] : all.Where(domain => domain.Url != own);
-        var answers = await DomainQuery.AskAsync(uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On));
+        var answers = await DomainQuery.AskAsync(
+            uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On), probe: DomainQuery.ProbeOf(context.Connect));
         List<DomainSurvey> surveyed = [.. domains, .. answers.Select(answer => answer.Value).OfType<DomainSurvey>()];
         foreach (var disk in context.Doubles is { } marks ? selection.Doubtful(surveyed, surveyed.Count >= all.Count, marks) : [])
         {
