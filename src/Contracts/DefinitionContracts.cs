@@ -116,7 +116,13 @@ public sealed record DefinitionStep(
 {
     /// <summary>Unregisters a guest even if its rollback is incomplete.</summary>
     public bool Force { get; init; }
+
+    /// <summary>For <see cref="DefinitionAction.Sources"/>: the XML of many guests, in place of <see cref="Xml"/>.</summary>
+    public IReadOnlyList<string>? Definitions { get; init; }
 }
+
+/// <param name="Index">The guest's position in <see cref="DefinitionStep.Definitions"/>.</param>
+public sealed record GuestSourcesReply(int Index, IReadOnlyList<DiskSourceReply> Disks);
 
 public sealed record DefinitionStepReply(
     DefinitionReply? Guest = null, byte[]? Data = null, IReadOnlyList<string>? Names = null, IReadOnlyList<DiskSourceReply>? Disks = null,
@@ -125,6 +131,9 @@ public sealed record DefinitionStepReply(
     public IReadOnlyList<GuestUserReply>? Users { get; init; }
 
     public IReadOnlyList<StoredGuestReply>? Records { get; init; }
+
+    /// <summary>The disks of many guests. A guest whose disks could not be resolved is left out.</summary>
+    public IReadOnlyList<GuestSourcesReply>? Sources { get; init; }
 
     /// <summary>What an exported archive lacks.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }

@@ -249,7 +249,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var disks = new ManagedDisks(Attachments);
         var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
         var saved = new SavedGuests(live, SavedFolder);
-        var others = new OtherDomains(() => OtherDomain is null ? [] : ["other"])
+        var others = new OtherDomains(() => OtherDomain is null ? [] : ["other"], live.Clock)
         {
             Query = (_, step, _) => Task.FromResult(OtherDomain!(step)),
         };

@@ -34,13 +34,20 @@ static class DefinitionRoutes
             ApiServer.Audited(node, http, Definitions().StartAsync(guest)));
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
-            (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions(), step, http));
+            (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions, step, http));
     }
 
     /// <summary>Only a step that registers or removes a guest is an event. The others are parts of another operation.</summary>
-    static async Task<DefinitionStepReply> StepAsync(INodeService node, IGuestDefinitions guests, DefinitionStep step, HttpRequest http)
+    static async Task<DefinitionStepReply> StepAsync(
+        INodeService node, Func<IGuestDefinitions> guests, DefinitionStep step, HttpRequest http)
     {
-        var reply = await guests.StepAsync(step);
+        if (step.Action is DefinitionAction.Find or DefinitionAction.Owners or DefinitionAction.CheckVacancy or DefinitionAction.Sources
+            or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast)
+        {
+            // These steps only read, although their route is a PUT.
+            Audit.Suppress(http.HttpContext);
+        }
+        var reply = await guests().StepAsync(step);
         if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
             or DefinitionAction.Receive or DefinitionAction.Drop or DefinitionAction.BeginRollback or DefinitionAction.EndRollback)
         {

@@ -20,7 +20,6 @@ sealed class DefinitionUpkeep(
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
     readonly LiveHost host = disks.Host;
-    readonly FormerRecords formerRecords = new(disks.Host, store, sources);
     readonly ConcurrentDictionary<(Guid Volume, string What), string> problems = [];
 
     /// <summary>The guest volumes that had no valid record in the last round.</summary>
@@ -48,11 +47,7 @@ sealed class DefinitionUpkeep(
         RepeatAsync(CheckEditsAsync, 5 * Tick, stop));
 
     /// <summary>H5: if the XML cannot be rendered, the previous file stays.</summary>
-    public Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all = null) => TryAsync(guest, Publishing, async () =>
-    {
-        PortabilityCheck.RequireName(guest.Name);
-        folder.Write($"{guest.Name}.xml", $"{Heading}{(await sources.RenderAsync(guest.Definition, guest.Valid.Revision, all)).Root}\n");
-    });
+    public Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all = null) => PublishAsync(guest, all, sources);
 
     /// <returns>Why this host's libvirt cannot have the guest; null if it can, or if its files are unreadable.</returns>
     public string? CheckForClash(RegisteredGuest guest)
@@ -93,20 +88,62 @@ sealed class DefinitionUpkeep(
         // A guest that is being registered has its volume before its record, so a missing record counts only in a second round.
         var missingBefore = missing;
         missing = [.. guests.Where(guest => guest.Record is null).Select(guest => guest.Volume.Uuid)];
-        var areComplete = true;
-        foreach (var guest in guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)))
+        var (areComplete, own) = (true, DiskMap.Of(all));
+        var due = guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)).ToList();
+        var spread = due.Where(guest => NeedsOtherDomains(guest, own)).ToList();
+        var round = sources.ForRound(spread.Select(guest => guest.Definition));
+        var formerRecords = new FormerRecords(host, store, round);
+        // Each guest takes its turn once its own domains have answered, so a domain that hangs delays no other guest.
+        var turns = due.ExceptBy(spread.Select(guest => guest.Volume.Uuid), guest => guest.Volume.Uuid).Select(Task.FromResult)
+            .Concat(spread.Select(guest => AwaitDomainsAsync(guest, all, round)));
+        await foreach (var ready in Task.WhenEach(turns))
         {
-            await PublishAsync(guest, all);
+            var guest = await ready;
+            await PublishAsync(guest, all, round);
             CheckForClash(guest);
-            await TryAsync(guest, Completing, async () => areComplete &= await formerRecords.CompleteAsync(guest, all));
+            // Without its disks, it is unknown whether the record lacks anything.
+            var isPublished = !problems.ContainsKey((guest.Volume.Uuid, Publishing));
+            await TryAsync(guest, Completing, async () => areComplete &= !isPublished || await formerRecords.CompleteAsync(guest, all));
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         host.Upgrades.Report(Upgrade.Records, isPending: !areComplete);
-        await doubles.RecheckAsync(DiskMap.Of(all));
+        await doubles.RecheckAsync(own);
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);
         }
+    }
+
+    Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all, DiskSources from) => TryAsync(guest, Publishing, async () =>
+    {
+        PortabilityCheck.RequireName(guest.Name);
+        folder.Write($"{guest.Name}.xml", $"{Heading}{(await from.RenderAsync(guest.Definition, guest.Valid.Revision, all)).Root}\n");
+    });
+
+    static bool NeedsOtherDomains(RegisteredGuest guest, DiskMap own)
+    {
+        try
+        {
+            return DiskSources.NeedsOtherDomains(guest.Definition, own);
+        }
+        catch (Refusal)
+        {
+            // Publishing the guest reports its invalid record.
+            return false;
+        }
+    }
+
+    static async Task<RegisteredGuest> AwaitDomainsAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo> all, DiskSources round)
+    {
+        try
+        {
+            await round.ResolveAsync(guest.Definition, all);
+        }
+        catch (Exception failed) when (failed is Refusal or IOException)
+        {
+            // Publishing the guest meets the same failure, and reports it.
+        }
+        return guest;
     }
 
     Task SaveAllAsync() =>

@@ -123,6 +123,33 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return found;
     }
 
+    /// <summary>Answers <see cref="ForRound"/> of another domain's node with one reading of the volumes.</summary>
+    public async Task<List<GuestSourcesReply>> OwnOfEachAsync(IReadOnlyList<string> definitions)
+    {
+        var all = await host.Volumes.ReadAsync();
+        List<GuestSourcesReply> replies = [];
+        foreach (var (index, xml) in definitions.Index())
+        {
+            try
+            {
+                replies.Add(new(index, await OwnAsync(DomainXml.Parse(xml), withWriters: false, all)));
+            }
+            catch (Refusal)
+            {
+                // The other node asks for this guest again, and then gets the reason.
+            }
+        }
+        return replies;
+    }
+
+    /// <summary>Whether a stored definition has a disk that is not in this domain.</summary>
+    public static bool NeedsOtherDomains(DomainXml portable, DiskMap own) =>
+        portable.Disks.Select(ImageReference.Of).OfType<ImageReference>().Any(disk => DiskResolver.Resolve(disk, own).Volume is null);
+
+    /// <summary>Resolves these definitions, however often, with one query of each other domain.</summary>
+    public DiskSources ForRound(IEnumerable<DomainXml> definitions) =>
+        new(disks, poolDisks, others.SharingSourcesOf([.. definitions.Select(domain => $"{domain.Root}").Distinct()]));
+
     /// <returns>Null if the guest has no writable disk attached on this host.</returns>
     public async Task<DiskUseReply?> UseAsync(Guid guest)
     {

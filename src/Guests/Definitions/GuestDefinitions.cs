@@ -165,6 +165,8 @@ sealed class GuestDefinitions : IGuestDefinitions
         var notes = new GuestNotes();
         switch (step.Action)
         {
+            case DefinitionAction.Sources when step.Definitions is { } many:
+                return new() { Sources = await sources.OwnOfEachAsync(many) };
             case DefinitionAction.Sources:
                 return new(Disks: await sources.OwnAsync(XmlOf(step), withWriters: step.Guest.Length > 0));
             case DefinitionAction.Use:

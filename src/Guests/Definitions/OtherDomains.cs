@@ -1,18 +1,39 @@
+using System.Collections.Concurrent;
+
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>The nodes of this host's other shared domains, which may have a guest's disks or its definition.</summary>
 /// <param name="urls">Reads their addresses from the host's settings.</param>
-sealed class OtherDomains(Func<IEnumerable<string>> urls)
+sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
 {
     static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Sends one query to the node at an address.</summary>
-    public Func<string, DefinitionStep, TimeSpan?, Task<DefinitionStepReply>> Query { get; init; } = AskAsync;
+    public Func<string, DefinitionStep, TimeSpan, Task<DefinitionStepReply>> Query { get; init; } =
+        (url, step, timeout) => AskWhileProbedAsync(url, step, timeout, clock);
 
-    public static async Task<DefinitionStepReply> AskAsync(string url, DefinitionStep step, TimeSpan? timeout = null)
+    public static async Task<DefinitionStepReply> AskAsync(string url, DefinitionStep step)
     {
-        await using var node = new NodeClient(url, timeout);
+        await using var node = new NodeClient(url);
         return await node.StepAsync(step with { Direct = true });
+    }
+
+    /// <summary>The same domains. The first query for the disks of one of these definitions asks for those of all.</summary>
+    public OtherDomains SharingSourcesOf(IReadOnlyList<string> definitions)
+    {
+        var indexOf = definitions.Index().ToDictionary(one => one.Item, one => one.Index);
+        ConcurrentDictionary<string, Lazy<Task<Dictionary<int, GuestSourcesReply>>>> replies = [];
+        return new OtherDomains(urls, clock) { Query = AnswerAsync };
+
+        async Task<DefinitionStepReply> AnswerAsync(string url, DefinitionStep step, TimeSpan timeout)
+        {
+            if (step is { Action: DefinitionAction.Sources, Guest: "", Xml: { } xml } && indexOf.TryGetValue(xml, out var index)
+                && (await replies.GetOrAdd(url, _ => new(() => AskForAllAsync(url, definitions))).Value).TryGetValue(index, out var known))
+            {
+                return new DefinitionStepReply(Disks: known.Disks);
+            }
+            return await Query(url, step, timeout);
+        }
     }
 
     /// <summary>Queries all nodes at once. A domain that hangs causes no delay if the others have the answer.</summary>
@@ -41,6 +62,35 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls)
     /// <returns>Each node's reply, or null if it has failed.</returns>
     public async Task<List<DefinitionStepReply?>> AskAllAsync(DefinitionStep step, TimeSpan timeout) =>
         [.. (await Task.WhenAll(urls().Select(url => TryAsync(url, step, timeout)))).Select(answer => answer.Reply)];
+
+    /// <summary>The timeout applies to a probe, because the node may first have to read all volumes.</summary>
+    static async Task<DefinitionStepReply> AskWhileProbedAsync(string url, DefinitionStep step, TimeSpan timeout, TimeProvider clock)
+    {
+        await using var node = new NodeClient(url);
+        try
+        {
+            return await ProbedWait.ForAsync(
+                node.StepAsync(step with { Direct = true }), stop => ProbedWait.ProbeAsync(node, stop), timeout, clock);
+        }
+        catch (TimeoutException)
+        {
+            throw Refusal.Unavailable($"{url} has not responded for {timeout.TotalSeconds:0} s. Check its storage.");
+        }
+    }
+
+    async Task<Dictionary<int, GuestSourcesReply>> AskForAllAsync(string url, IReadOnlyList<string> definitions)
+    {
+        try
+        {
+            var reply = await Query(url, new(DefinitionAction.Sources, "", definitions[0]) { Definitions = definitions }, QueryTimeout);
+            return (reply.Sources ?? []).ToDictionary(guest => guest.Index);
+        }
+        catch (Refusal unknown) when (unknown.Code == RefusalCode.Invalid)
+        {
+            // During an upgrade, that node may still run a release that is asked for each guest.
+            return [];
+        }
+    }
 
     async Task<(string Url, DefinitionStepReply? Reply, Refusal? Failure)> TryAsync(string url, DefinitionStep step, TimeSpan timeout)
     {

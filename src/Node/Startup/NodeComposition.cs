@@ -102,7 +102,7 @@ static class NodeComposition
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, saved,
-            new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes), folder));
+            new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes, ThisHost.BootClock), folder));
         node.BeforeVolumesClose = tasks.PauseJobsAsync;
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(

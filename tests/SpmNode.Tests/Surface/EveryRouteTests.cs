@@ -13,6 +13,9 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 /// <summary>Calls every route of <c>/openapi.json</c> on a node with real tasks, so a new route is covered by itself.</summary>
 public sealed class EveryRouteTests : IAsyncLifetime
 {
+    /// <summary>Its example only reads.</summary>
+    const string StepsRoute = "PUT /v1/definition-steps";
+
     /// <summary>Their examples need an admin, although an operator may send other requests there.</summary>
     static readonly string[] adminExamples =
         ["POST /v1/access", "DELETE /v1/access/{name}", "POST /v1/arrivals", "POST /v1/replicas", "POST /v1/hosts/{host}/fence"];
@@ -203,7 +206,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
         foreach (var operation in changes)
         {
             var url = operation.Url(_ => null).Split('?')[0];
-            await CallAsync(operation, Role.Admin);
+            await CallAsync(operation, Role.Admin, $"{operation}" == StepsRoute ? Step(DefinitionAction.Unregister) : null);
             var line = await audit.Reader.ReadAllAsync(Stop)
                 .FirstAsync(line => line.Verb == $"{operation.Method} {url}", Stop).AsTask().WaitAsync(Hang.Limit, Stop);
             var inPath = url.Split('/').Except(operation.Path.Split('/')).ToList();
@@ -213,6 +216,19 @@ public sealed class EveryRouteTests : IAsyncLifetime
             Expect(hasObject || withoutObject.Contains($"{operation}"), operation, $"{line}");
         }
         await CheckListsAsync();
+    }
+
+    [Fact]
+    public async Task A_step_that_only_reads_the_guests_has_no_audit_line()
+    {
+        var steps = routes.Single(route => $"{route.Operation}" == StepsRoute).Operation;
+        foreach (var action in new[] { DefinitionAction.Sources, DefinitionAction.Users, DefinitionAction.Unregister })
+        {
+            await CallAsync(steps, Role.Admin, Step(action));
+        }
+
+        var first = await audit.Reader.ReadAsync(Stop).AsTask().WaitAsync(Hang.Limit, Stop);
+        Assert.Contains("unregister", first.What, StringComparison.OrdinalIgnoreCase);
     }
 
     [Fact]
@@ -242,6 +258,8 @@ public sealed class EveryRouteTests : IAsyncLifetime
         body[field] = 1;
         return body.ToJsonString();
     }
+
+    static string Step(DefinitionAction action) => JsonSerializer.Serialize(new DefinitionStep(action, "web"), WireJson.Options);
 
     static IEnumerable<string> TextsOf(JsonNode? node) => node switch
     {
