@@ -82,12 +82,13 @@ public class SanlockTests
         await TheyAsync("acquire done 0", "acquire", "-r", Resource(area), "-i", "1", "-g", "1", "-o", "1");
 
         var (keeper, lease) = Host(area, 2, "machine-two");
+        var watched = System.Diagnostics.Stopwatch.StartNew();
         Assert.Equal(new JoinOutcome.Joined(1), await keeper.JoinAsync(CancellationToken.None));
         var view = await lease.PeekAsync();
         Assert.Equal((true, 1, 1ul, 1ul, false), (view.IsReadable, view.OwnerId, view.Generation, view.LeaseVersion, view.IsFree));
         var refused = Assert.IsType<AcquireOutcome.OwnerMayLive>(await lease.AcquireAsync(new(), CancellationToken.None));
         Assert.Equal((1, 1ul, "their-host"), (refused.OwnerId, refused.Generation, refused.Name));
-        Assert.InRange(refused.Remaining.TotalSeconds, 67, 69);
+        Assert.InRange(refused.Remaining.TotalSeconds, 68 - watched.Elapsed.TotalSeconds, 69);
 
         await TheyAsync("release_id done 0", "release_id", "-s", Lockspace(area, 1));
         Assert.Equal(new AcquireOutcome.Acquired(2), await lease.AcquireAsync(new(), CancellationToken.None));

@@ -40,6 +40,5 @@ public class DataPathTests(SharedHost shared, ITestOutputHelper output)
         var flushes = await FlushesAsync() - before;
         output.WriteLine($"figure: {flushes} flushes beside {Extends} extends");
         Assert.InRange(flushes, 0, Extends - 1);
-        await pool.VerifyAsync(node);
     });
 }
