@@ -8,7 +8,9 @@ static class ProblemList
         var problems = AllOf(pool);
         // R57: the missing SPM, host ids and volumes are then only its consequences, and their remedies would mislead.
         var reverts = problems.FindAll(problem => problem.Code == ProblemCode.StorageReverted);
-        return HealthReply.Of(reverts is [] ? problems : reverts);
+        var isInUseAgain = pool.Reports.Exists(report =>
+            report.Status.Role == HostReport.Leading && report.Warnings.All(warning => warning.Code != ProblemCode.StorageReverted));
+        return HealthReply.Of(reverts is [] || isInUseAgain ? problems : reverts);
     }
 
     static List<ProblemReply> AllOf(PoolState pool) =>

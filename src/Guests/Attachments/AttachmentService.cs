@@ -33,8 +33,16 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     public bool IsReady => tasks.IsReady && !host.Ending.IsCancellationRequested;
 
+    /// <summary>Whether a guest has attachments, and all of them are read-only.</summary>
+    public bool OnlyReads(string guest) =>
+        list.All.FindAll(one => one.Guest == guest) is [_, ..] own && own.TrueForAll(one => one.State == AttachmentState.Reader);
+
     public void RefuseUnready(bool needsHostId)
     {
+        if (needsHostId && host.Membership.ControlArea.Revert.IsRaised)
+        {
+            throw Refusal.Unavailable($"{host.Membership.ControlArea.Path} has gone back in time. 'spm health' shows how to recover.");
+        }
         if (!IsReady || needsHostId && !host.Membership.IsValid)
         {
             throw Refusal.Unavailable($"the node of host '{host.Membership.Identity.Name}' has not joined its pool yet, or is stopping. "

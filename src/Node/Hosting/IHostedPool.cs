@@ -62,6 +62,9 @@ interface IHostedPool : ITakeover
     /// <exception cref="IOException">The storage failed.</exception>
     Task<string?> DetectMoveAsync();
 
+    /// <summary>The SPM's term detects such a move by itself, so the SPM need not call <see cref="DetectMoveAsync"/>.</summary>
+    bool TermDetectsMoves => false;
+
     /// <param name="exclusive">Hold the volume's own lease while it is active.</param>
     Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive);
 

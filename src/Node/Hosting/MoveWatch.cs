@@ -6,9 +6,6 @@ namespace OvirtSpm.Node.Hosting;
 /// overwrite guest data. The node would also miss the writes of other hosts, such as the clearing of its map entries. It must therefore
 /// exit, and finds the new locations after a restart.
 /// </remarks>
-/// <param name="isLeading">
-/// An SPM skips the check: it reads the headers every second, and its term ends if extents have moved (R22).
-/// </param>
 sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading)
 {
     readonly RevertAlarm revert = membership.ControlArea.Revert;
@@ -33,7 +30,7 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
         while (true)
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
-            var check = isLeading() ? Task.FromResult<string?>(null) : CheckAsync();
+            var check = volumes.TermDetectsMoves && isLeading() ? Task.FromResult<string?>(null) : CheckAsync();
             var first = await Task.WhenAny(ended, check, revert.Raised);
             if (revert.IsRaised)
             {

@@ -12,6 +12,10 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     readonly Dictionary<GuestWatch, Task> pausing = [];
+    readonly HashSet<GuestWatch> readers = [];
+
+    /// <summary>Whether the guest at an address has attachments in this domain, and all of them are read-only.</summary>
+    public Func<string, bool> OnlyReads { get; set; } = _ => false;
 
     /// <summary>The cause and the way on; null while the storage has not been reverted.</summary>
     public string? Problem => area.Revert.IsRaised ? Describe(area.Revert.Raised.Result) : null;
@@ -44,7 +48,8 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
         $"{area.Path} has gone back in time: {evidence}. This node writes nothing more to it, and keeps its guests paused, because "
         + "their memory no longer matches their disks. On every host, destroy the guests of this domain and stop its node. Revert the "
         + "storage again, to undo what was written before the nodes noticed. Then "
-        + (record is null ? "" : $"run 'rm -f {Shell.Word(record.Path)}' on every host, and ") + "start the nodes";
+        + (record is null ? "" : $"run 'rm -f {Shell.Word(record.Path)}' on every host, and ") + "start the nodes. If the other "
+        + "hosts already use the domain again, do not revert it, and take only the other steps on this host";
 
     async Task AbandonAsync()
     {
@@ -63,12 +68,26 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
     {
         foreach (var (asked, watch) in guests.Watches())
         {
+            if (IsReader(asked, watch))
+            {
+                continue;
+            }
             var isBusy = pausing.GetValueOrDefault(watch) is { IsCompleted: false };
             if (!isBusy && watch.State.RunStatus == "running" && watch.Session is { } session)
             {
                 pausing[watch] = PauseAsync(asked.Name, session, stop).NoteDefects("pausing a guest");
             }
         }
+    }
+
+    /// <summary>A guest that only has an ISO image here keeps running, also after that image has been detached.</summary>
+    bool IsReader(WatchGuestRequest asked, GuestWatch watch)
+    {
+        if (OnlyReads(asked.Qmp))
+        {
+            readers.Add(watch);
+        }
+        return readers.Contains(watch) && watch.State is { Disks: [], Covered: [], VirtualBytes.Count: 0 };
     }
 
     async Task PauseAsync(string? guest, IGuestSession session, CancellationToken stop)

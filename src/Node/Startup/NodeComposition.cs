@@ -104,6 +104,7 @@ static class NodeComposition
             attachments, disks, poolDisks, saved,
             new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes, ThisHost.BootClock), folder));
         node.BeforeVolumesClose = tasks.PauseJobsAsync;
+        node.Halt.OnlyReads = attachments.OnlyReads;
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,

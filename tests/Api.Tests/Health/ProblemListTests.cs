@@ -95,6 +95,19 @@ public sealed class ProblemListTests
     }
 
     [Fact]
+    public async Task A_revert_hides_its_consequences_only_until_an_SPM_uses_the_domain_again()
+    {
+        var reverted = new TestPool(new ManualClock()) { Leader = null };
+        reverted[2].Warnings.Add(new(WarningReply.Bad, "the LUN has gone back in time") { Code = ProblemCode.StorageReverted });
+        reverted[3].Maintenance = true;
+        Assert.Equal([ProblemCode.StorageReverted], (await reverted.JudgeAsync()).Problems.Select(problem => problem.Code));
+
+        reverted.Leader = 1;
+
+        Assert.Contains((await reverted.JudgeAsync()).Problems, problem => problem.Code == ProblemCode.Maintenance);
+    }
+
+    [Fact]
     public async Task A_host_that_is_cut_off_from_the_network_is_reported_as_unreachable()
     {
         pool[3].Answers = false;

@@ -17,7 +17,8 @@ public sealed class RevertGuideTests
         var (follower, spm) = (reader.Pool.A, reader.Pool.B);
         await reader.CreatePoolAsync();
         await reader.CreateGuestAsync();
-        await reader.DoAsync(follower, $"spm guest register db; spm disk import db.raw --format raw --name lost; spm host handover {spm.Name}");
+        await reader.DoAsync(follower, "spm guest register db; spm disk import db.raw --format raw --name lost");
+        await reader.DoAsync(follower, $"spm host handover --to {spm.Name}");
         await WhileNodesAreFrozenAsync(reader, "cp -a --sparse=always WWID SNAPSHOT");
         await reader.DoAsync(spm, "spm disk delete lost --yes");
         await follower.UntilAsync("the follower has seen the deletion", "spm disk list >/run/disks && ! grep lost /run/disks");
@@ -39,14 +40,40 @@ public sealed class RevertGuideTests
             await host.DoAsync("ls /var/lib/spm/reverted-*");
             return await reader.DoAsync(host, host == follower ? $"{revert}; {command}" : command);
         });
-        reader.On("spm guest start", async (host, command) =>
-        {
-            await host.KnowsTheSpmAsync();
-            return await reader.DoAsync(host, command);
-        });
-        await reader.FollowAsync("recovery", "Revert the storage to the array's snapshot");
-        Assert.Equal("running", await follower.DoAsync("virsh domstate db"));
+        await FollowGuideAsync(reader);
         await reader.DoAsync(spm, "spm disk export lost lost.raw --format raw; cmp db.raw lost.raw");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task The_guide_reverts_a_LUN_whose_nodes_were_stopped_first()
+    {
+        await using var reader = await GuideReader.StartAsync(isLun: true);
+        await reader.CreatePoolAsync();
+        await reader.CreateGuestAsync();
+        await reader.TypeAsync("spm guest register db");
+        await WhileNodesAreFrozenAsync(reader, "cp --sparse=always WWID SNAPSHOT");
+        await reader.TypeAsync("spm disk snapshot db later");
+
+        reader.On("virsh destroy", (host, command) => reader.DoAsync(host, command));
+        reader.On("rm -f", (host, command) =>
+            reader.DoAsync(host, host == reader.Pool.A ? $"cp --sparse=always SNAPSHOT WWID; {command}" : command));
+        await FollowGuideAsync(reader);
+
+        Assert.DoesNotContain("later", await reader.DoAsync(reader.Pool.A, "spm disk info db"), StringComparison.Ordinal);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task R57_the_SPM_notices_that_its_directory_was_replaced_by_an_older_copy()
+    {
+        await using var reader = await GuideReader.StartAsync(isLun: false);
+        var spm = reader.Pool.A;
+        await reader.CreatePoolAsync();
+        await WhileNodesAreFrozenAsync(reader, "cp -a --sparse=always WWID SNAPSHOT");
+        await reader.TypeAsync("spm disk create new 16M");
+
+        await WhileNodesAreFrozenAsync(reader, "mkdir OLD; mv WWID/* OLD; cp -a --sparse=always SNAPSHOT/. WWID");
+
+        await spm.UntilAsync("the SPM records the revert", "ls /var/lib/spm/reverted-*");
     }
 
     [Fact(Explicit = true)]
@@ -64,6 +91,17 @@ public sealed class RevertGuideTests
         await reader.FollowAsync("recovery", "Continue on a replica");
 
         Assert.Equal("running", await second.DoAsync("virsh domstate db"));
+    }
+
+    static async Task FollowGuideAsync(GuideReader reader)
+    {
+        reader.On("spm volume deactivate", async (host, command) =>
+        {
+            await host.KnowsTheSpmAsync();
+            return await reader.DoAsync(host, command);
+        });
+        await reader.FollowAsync("recovery", "Revert the storage to the array's snapshot");
+        Assert.Equal("running", await reader.Pool.A.DoAsync("virsh domstate db"));
     }
 
     /// <summary>An array takes or restores a snapshot at one instant.</summary>

@@ -137,6 +137,9 @@ sealed class VolumeGroupHost(
 
     public Task<string?> DetectMoveAsync() => domain.DetectMoveAsync();
 
+    /// <remarks>R22: the SPM reads the headers every second, and its term ends if extents have moved.</remarks>
+    public bool TermDetectsMoves => true;
+
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive) =>
         (readOnly ? DiskClaims.WithoutFencing : Claims).RunAsync(() => Chains.ActivateAsync(reference, readOnly, exclusive));
 
