@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Health;
 
 namespace OvirtSpm.Api.Web;
@@ -137,12 +136,11 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     /// <summary>
     /// Shows a warning while a read hangs. On a LUN that has lost its paths, a read may take minutes to fail, or never return.
     /// </summary>
-    /// <param name="probe">For a read that grows with the pool.</param>
-    async Task<T> OfLunAsync<T>(string what, Task<T> read, Func<CancellationToken, Task>? probe = null)
+    async Task<T> OfLunAsync<T>(string what, Task<T> read)
     {
         try
         {
-            return await (probe is null ? read.WaitAsync(ReadTimeout, clock) : ProbedWait.ForAsync(read, probe, ReadTimeout, clock));
+            return await read.WaitAsync(ReadTimeout, clock);
         }
         catch (TimeoutException)
         {
@@ -216,7 +214,8 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            var volumes = await OfLunAsync("the volumes", pool.VolumesAsync(new ListVolumesRequest()), _ => pool.HostsAsync());
+            // This takes as long as the pool is large. The reading of the hosts reveals storage that hangs.
+            var volumes = await pool.VolumesAsync(new ListVolumesRequest());
             disks = new DiskIndex(volumes);
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }

@@ -129,7 +129,7 @@ sealed class FileTerm : ITerm
                 await term.changes.BeginAsync();
             }
             entry.Dispose();
-            term.Volumes = await ReadVolumesAsync(domain, fence);
+            term.Volumes = await TakeoverScan.ReadAsync(domain, fence);
             return new TermStart.Begun(term);
         }
         catch (Exception failed) when (failed is IOException or Refusal)
@@ -137,24 +137,6 @@ sealed class FileTerm : ITerm
             fence.Close(failed.Message);
             return new TermStart.Failed(failed.Message);
         }
-    }
-
-    /// <summary>R27: each directory is one step, because the whole scan takes as long as the pool is large.</summary>
-    static async Task<FileTable> ReadVolumesAsync(FileDomain domain, PoolFence fence)
-    {
-        using var abandoned = new CancellationTokenSource();
-        var scan = domain.Storage.VolumesAsync(abandoned.Token);
-        while (!scan.IsCompleted)
-        {
-            if (fence.ClosedBecause is { } why)
-            {
-                abandoned.Cancel();
-                throw Refusal.NotLeader(why);
-            }
-            using var step = fence.Enter();
-            await Task.WhenAny(scan, domain.Storage.Cache!.NextRead);
-        }
-        return await scan;
     }
 
     public async Task RunAsync()

@@ -206,7 +206,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
         foreach (var operation in changes)
         {
             var url = operation.Url(_ => null).Split('?')[0];
-            await CallAsync(operation, Role.Admin, $"{operation}" == StepsRoute ? Step(DefinitionAction.Unregister) : null);
+            await CallAsync(operation, Role.Admin, $"{operation}" == StepsRoute ? Step(DefinitionAction.Define) : null);
             var line = await audit.Reader.ReadAllAsync(Stop)
                 .FirstAsync(line => line.Verb == $"{operation.Method} {url}", Stop).AsTask().WaitAsync(Hang.Limit, Stop);
             var inPath = url.Split('/').Except(operation.Path.Split('/')).ToList();

@@ -109,7 +109,7 @@ public sealed class LiveReadingsTests
     {
         var silent = new LiveReadings(new SilentLun(new NodePoolSource(pool.Node, pool)), clock);
         using var looking = silent.Subscribe();
-        await AsyncWait.UntilAsync(() => clock.Timers == 4);
+        await AsyncWait.UntilAsync(() => clock.Timers == 3);
         Assert.Null(silent.Rows.Since(0).Text);
         clock.Pass(TimeSpan.FromSeconds(3));
         // This node, the SPM and the others wait for the next time.
