@@ -16,6 +16,9 @@ internal sealed partial class TailedVolume : IMappedVolume
     /// <summary>The interval between checks for a hold that another program has resumed.</summary>
     private static readonly TimeSpan HoldAgainAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>For how long after an extend the guest may be writing close to the end of the volume.</summary>
+    private static readonly TimeSpan GrowsFor = TimeSpan.FromSeconds(10);
+
     /// <summary>How long stray reads fail at each poll: a device scan issues several in a row.</summary>
     private static readonly TimeSpan FailStraysFor = TimeSpan.FromSeconds(5);
 
@@ -34,6 +37,7 @@ internal sealed partial class TailedVolume : IMappedVolume
     private long? _reshapingSince, _waitingSince, _writingSince, _straySince;
     private bool _isAsking, _poolFull;
     private long _heldAgain, _droppedAt = long.MinValue;
+    private long? _grownAt;
     private InFlight _waiting;
     private volatile bool _closed;
     private string _lastWarning = "";
@@ -83,6 +87,7 @@ internal sealed partial class TailedVolume : IMappedVolume
             {
                 return;
             }
+            _grownAt = _clock.GetTimestamp();
             _stack.Grown(grown.AllocatedBytes);
             if (_stack is { EndsGuest: true, IsShaped: false } && _reshapingSince is null)
             {
@@ -276,7 +281,7 @@ internal sealed partial class TailedVolume : IMappedVolume
                 _stack.Fail();
                 Ended("limit");
                 break;
-            case TailStep.FailReads:
+            case TailStep.FailReads when _stack.IsStandby || !IsGrowing(now) || state.WaitedFor >= _options.HoldLimit:
                 _stack.Fail();
                 WarnOnce("a program read past the end, where nothing has been written; the read fails");
                 break;
@@ -293,16 +298,19 @@ internal sealed partial class TailedVolume : IMappedVolume
         {
             return;
         }
-        if (_clock.GetElapsedTime(since, now) > FailStraysFor + _options.HoldLimit || !_stack.HasStrayOpener())
+        var waited = _clock.GetElapsedTime(since, now);
+        if (waited > FailStraysFor + _options.HoldLimit || !_stack.HasStrayOpener())
         {
             _straySince = null;
         }
-        // A guest's write fails if it arrives in this instant, so a program that keeps the hold open then has to wait for the hold limit.
-        else if (_clock.GetElapsedTime(since, now) <= FailStraysFor)
+        else if (waited >= _options.HoldLimit || (waited <= FailStraysFor && !IsGrowing(now)))
         {
             _stack.Fail();
         }
     }
+
+    /// <summary>A write that arrives while reads are being failed fails too, so the reads of a growing volume have to wait.</summary>
+    private bool IsGrowing(long now) => _grownAt is { } at && _clock.GetElapsedTime(at, now) < GrowsFor;
 
     /// <summary>
     /// Resumes the guest's map in the background, outside the lock: a write that is held meanwhile blocks the resume, so the loop must be
