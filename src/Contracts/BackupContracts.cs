@@ -2,7 +2,7 @@ namespace OvirtSpm.Contracts;
 
 /// <summary>The outcome of an automatic backup, for the node's metrics.</summary>
 /// <param name="Since">If this host did not back the disks up: the time at which another host last did.</param>
-/// <param name="Excluded">The disks are excluded from backups, and are removed from the metric.</param>
+/// <param name="Excluded">The disks are excluded from backups, and leave the metric. Without disks, failed runs are forgotten.</param>
 public sealed record BackupReport(IReadOnlyList<BackedUpDisk>? Disks, bool Succeeded, DateTimeOffset? Since = null, bool Excluded = false);
 
 /// <summary>The outcome of one <c>spm backup create --auto</c> on a host.</summary>

@@ -65,6 +65,11 @@ sealed class BackupAges : IBackupAges
         var tops = volumes.Where(VolumePart.IsTop).ToLookup(top => top.Image, BackedUpDisk.Of);
         lock (gate)
         {
+            if (report is { Disks: null, Excluded: true })
+            {
+                RecordAbandonedRuns();
+                runs = Write(runsFile, EndedRuns.FindAll(run => run.Error is null));
+            }
             var known = Read<BackupAgeReply>(path).Select(age =>
                 !disks.Contains(age.Disk) && tops[age.Disk.Image].ToList() is [var renamed] ? age with { Disk = renamed } : age);
             var hasBackup = report.Succeeded || report.Since is not null;

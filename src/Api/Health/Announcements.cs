@@ -20,6 +20,9 @@ sealed class Announcements
     /// <summary>The hosts that each code concerns, or concerned last if its end has not been announced.</summary>
     readonly Dictionary<string, HashSet<string>> hostsOf = [];
 
+    /// <summary>The hosts that each code concerned when it was last kept. A code that was adopted has no entry yet.</summary>
+    readonly Dictionary<string, HashSet<string>> namedHosts = [];
+
     /// <summary>Takes over what any host has announced.</summary>
     /// <param name="marks">Oldest first.</param>
     public void Adopt(IEnumerable<ProblemMark> marks)
@@ -51,13 +54,16 @@ sealed class Announcements
             {
                 mark = mark with { Severity = Severity.Note };
             }
-            if (!IsNews(mark))
+            // A host that is away keeps its place in the count, which must not hide the same problem on another host.
+            var hasNewHost = mayBeHidden && namedHosts.TryGetValue(code, out var named) && !named.IsSupersetOf(HostsOf(code));
+            if (!IsNews(mark) && !hasNewHost)
             {
                 changedSince.Remove(code);
                 if (!pool.IsIncomplete && !mayBeHidden)
                 {
                     // A problem that has eased is announced again when it gets worse.
                     Keep(mark);
+                    NameHosts(code);
                 }
                 continue;
             }
@@ -66,6 +72,7 @@ sealed class Announcements
             {
                 changedSince.Remove(code);
                 Keep(mark);
+                NameHosts(code);
                 due.Add(new Announcement(mark, problems));
             }
         }
@@ -89,12 +96,16 @@ sealed class Announcements
         }
     }
 
+    void NameHosts(string code) => namedHosts[code] = HostsOf(code);
+
+    HashSet<string> HostsOf(string code) => hostsOf.GetValueOrDefault(code) ?? [];
+
     bool MayBeHidden(string code, PoolState pool) => Incidents.MayBeHidden(code, hostsOf.GetValueOrDefault(code), pool);
 
     /// <summary>The announcement of a cause names all hosts that this code concerns.</summary>
     bool IsExplained(string code)
     {
-        var named = Incidents.CausesOf(code).SelectMany(cause => hostsOf.GetValueOrDefault(cause) ?? []);
+        var named = Incidents.CausesOf(code).SelectMany(HostsOf);
         return !announced.ContainsKey(code) && hostsOf.GetValueOrDefault(code) is { Count: > 0 } hosts && hosts.IsSubsetOf(named);
     }
 

@@ -5,6 +5,9 @@ static class BackupProblems
 {
     const string Rerun = "systemctl start spm-backup", Configure = "systemctl edit spm-backup.service";
 
+    /// <summary>Otherwise the next nightly run on any host expects the disk's backups again.</summary>
+    const string Exclude = "add 'OPTIONS=--exclude=NAME' to the nightly backup on every host";
+
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
         if (pool.Disks is not { } disks || pool.IsIncomplete)
@@ -39,10 +42,15 @@ static class BackupProblems
         from run in report.BackupRuns
         where run.Error is not null && IsRecent(run, pool)
         let title = $"a backup on '{report.Status.Name}' has failed"
+        let error = pool.Names.Apply(run.Error!)
+        let details = MayBeReplaced(run, report) ? $"{error.TrimEnd('.')}. If that job was given up, run 'spm backup forget --all'" : error
         select new ProblemReply(
             ProblemCode.BackupFailed, Severity.Warning, title,
-            $"the automatic backup on '{report.Status.Name}' failed at {Words.Time(run.Ended!.Value)}: {pool.Names.Apply(run.Error!)}",
+            $"the automatic backup on '{report.Status.Name}' failed at {Words.Time(run.Ended!.Value)}: {details}",
             "journalctl -u spm-backup") { Hosts = [report.Status.Name] };
+
+    static bool MayBeReplaced(BackupRunReply failed, HostReport report) =>
+        report.BackupRuns.Any(run => run.Error is null && run.Ended > failed.Ended);
 
     static bool IsRecent(BackupRunReply run, PoolState pool) => pool.Now - run.Ended < BackupRunReply.Period;
 
@@ -89,7 +97,8 @@ static class BackupProblems
         var remedy = isSetUp ? $"Check the nightly backup on {Words.Names(hosts)}" : SetUp(pool, Words.Names(hosts));
         var forget = string.Join(' ', names.Take(Words.MostNames).Select(name => Shell.Word(name)).Prepend("spm backup forget"));
         yield return new(ProblemCode.BackupOverdue, Severity.Warning, "a backup is overdue",
-            $"there is no backup of {Words.Named("disk", names)} since {since}. {remedy}. If none is needed, run '{forget}'",
+            $"there is no backup of {Words.Named("disk", names)} since {since}. {remedy}. If none is needed, run '{forget}'"
+            + (pool.Reports.Exists(HasNightlyBackup) ? $", and {Exclude}" : ""),
             isSetUp ? Rerun : Configure)
         {
             Hosts = hosts, Disks = names, Guests = [.. overdue.SelectMany(one => users[one.Key], (_, user) => user.Guest).Distinct()],
@@ -120,7 +129,8 @@ static class BackupProblems
             List<string> guests = [.. uncovered.Select(one => one.Guest).Distinct()];
             yield return new(ProblemCode.BackupMissing, Severity.Warning, $"guests on '{host}' have no backup",
                 $"the pool has automatic backups, but none of {Words.Named("guest", guests)} on '{host}'. {SetUp(pool, $"'{host}'")}. "
-                + "If the pool needs none any more, run 'spm backup forget --all'", Configure)
+                + $"If a guest needs none, {Exclude}. If the pool needs none any more, run 'spm backup forget --all'",
+                Configure)
             {
                 Hosts = [host], Guests = guests, Disks = [.. uncovered.Select(one => one.Disk).Distinct()],
             };

@@ -24,7 +24,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     ];
 
     /// <summary>The hosts that run a node or have run one.</summary>
-    public IEnumerable<HostReply> Members => Hosts.Where(host => host.Kind != "other" && OfflineHostIds.IsListed(host));
+    public IEnumerable<HostReply> Members => Hosts.Where(host =>
+        host.Kind != "other" && OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name));
 
     /// <summary>The members that have given no report, or only that of a starting node. What they know is unknown.</summary>
     public IEnumerable<HostReply> Absent =>

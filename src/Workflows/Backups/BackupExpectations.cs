@@ -27,7 +27,7 @@ sealed class BackupExpectations(WorkflowContext context)
         List<string> forgotten = [];
         foreach (var (domain, volumes) in chosen.Where(one => one.Volumes is not []))
         {
-            forgotten.AddRange(await ForgetInAsync(domain, volumes));
+            forgotten.AddRange(await ForgetInAsync(domain, volumes, forgetsFailures: names is null));
         }
         return [.. forgotten.Distinct()];
     }
@@ -35,7 +35,7 @@ sealed class BackupExpectations(WorkflowContext context)
     static bool IsCalled(VolumeReply volume, string name) =>
         volume.Alias == name || volume.Volume == name || (volume.Disk == name && VolumePart.IsTop(volume));
 
-    async Task<List<string>> ForgetInAsync(DomainNode domain, List<VolumeReply> volumes)
+    async Task<List<string>> ForgetInAsync(DomainNode domain, List<VolumeReply> volumes, bool forgetsFailures)
     {
         await using var node = context.Connect(domain.Url);
         var hosts = await node.HostsAsync();
@@ -50,6 +50,10 @@ sealed class BackupExpectations(WorkflowContext context)
             }
             await using var there = context.Connect(domain.Url);
             forgotten.AddRange(await ForgetOnAsync(await there.OnAsync(host.HostId == own ? null : $"{host.HostId}"), volumes));
+            if (forgetsFailures)
+            {
+                await there.ReportAsync(new BackupReport(Disks: null, Succeeded: false, Excluded: true));
+            }
         }
         return forgotten;
     }

@@ -65,6 +65,19 @@ public sealed class HealthWatchTests
     }
 
     [Fact]
+    public async Task A_problem_of_a_stopped_node_does_not_hide_the_same_problem_on_another_host()
+    {
+        pool[2].Warnings.Add(FailedPath);
+        await PassAsync(60);
+        pool[2].State = "free";
+        await PassAsync(900);
+        pool[3].Warnings.Add(FailedPath);
+        await PassAsync(900);
+
+        Assert.Equal(["h1: path-failed warning", "h1: node-stopped warning", "h1: path-failed warning"], announced);
+    }
+
+    [Fact]
     public async Task A_problem_does_not_end_while_the_node_that_reported_it_is_stopped_with_disks_in_use()
     {
         pool[2].Warnings.Add(FailedPath);

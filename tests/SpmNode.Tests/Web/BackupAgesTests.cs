@@ -34,6 +34,20 @@ public sealed class BackupAgesTests : IDisposable
     }
 
     [Fact]
+    public void The_failure_of_a_job_that_was_given_up_can_be_forgotten()
+    {
+        var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
+        var former = new BackupRunReply("--all", "/former");
+        ages.Record(former);
+        ages.Record(former with { Error = "not mounted" });
+        ages.Record(former with { Directory = "/backup" });
+
+        ages.Record(new BackupReport(Disks: null, Succeeded: false, Excluded: true), []);
+
+        Assert.Equal("/backup", Assert.Single(new BackupAges(state, Guid.Empty, meter, TimeProvider.System).Runs).Directory);
+    }
+
+    [Fact]
     public void A_failed_job_is_kept_until_it_succeeds_and_a_mistyped_one_until_any_does()
     {
         var ages = new BackupAges(state, Guid.Empty, meter, TimeProvider.System);
