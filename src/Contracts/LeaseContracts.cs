@@ -42,7 +42,12 @@ public sealed record RebuildLeasesReply(IReadOnlyList<string> Names, IReadOnlyLi
 /// <param name="Owner">Host id of the SPM, or of the last one while <paramref name="Timestamp"/> is 0.</param>
 /// <param name="Version">The epoch.</param>
 public sealed record HeldLeasesReply(
-    string Lockspace, IReadOnlyList<HostLeaseReply> Hosts, string Resource, string? Error, ulong? Owner, ulong? Generation, ulong? Version, ulong? Timestamp);
+    string Lockspace, IReadOnlyList<HostLeaseReply> Hosts, string Resource, string? Error, ulong? Owner, ulong? Generation, ulong? Version,
+    ulong? Timestamp)
+{
+    /// <summary>True if the node is reading the files of a directory domain, and none of those reads is stuck.</summary>
+    public bool? IsReading { get; init; }
+}
 
 /// <param name="OffsetBytes">The offset of the host id's sector in the <c>ids</c> volume.</param>
 /// <param name="Error">What is wrong with the sector; null when it can be read.</param>

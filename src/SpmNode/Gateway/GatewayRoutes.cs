@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -17,7 +18,8 @@ static class GatewayRoutes
         Task<Answer<HostDomain, string>[]> AskAllAsync(HttpContext http, string target) => DomainQuery.AskAsync(
             nodes.Domains.All, (domain, stop) => nodes.GetAsync(domain, target, NodeLinks.CallerOf(http), stop),
             target.StartsWith("/v1/health", StringComparison.Ordinal) ? DomainQuery.HealthTimeout : null,
-            (domain, stop) => nodes.GetAsync(domain, "/v1/leases/held", NodeLinks.CallerOf(http), stop));
+            async (domain, stop) => ProbedWait.RequireProgress(JsonSerializer.Deserialize<HeldLeasesReply>(
+                await nodes.GetAsync(domain, "/v1/leases/held", NodeLinks.CallerOf(http), stop), WireJson.Options)));
 
         PageRoutes.MapFilesAndSession(app);
         ApiDocument.Map(app);

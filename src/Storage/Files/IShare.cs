@@ -13,6 +13,9 @@ interface IShare : IDisposable
     /// <summary>The path of the directory on this host.</summary>
     string Path { get; }
 
+    /// <summary>A listing, lookup or read is in progress, and none is stuck.</summary>
+    bool IsReading => false;
+
     /// <returns>The entries, in no particular order; null if the directory does not exist.</returns>
     /// <param name="texts">
     /// If set, the result includes all sizes and the contents of files with this suffix. Null returns only names and kinds, which is

@@ -17,7 +17,11 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(async (GetDomainRequest _) => await ShareDescription.DescribeAsync(await storage()))
         .On(async (CheckDomainRequest _) => await ShareCheck.RunAsync(storage, pool))
         .On(async (ListLeasesRequest _) => await new LeaseDirectory(await pool()).ListAsync())
-        .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
+        .On(async (ShowLeasesRequest _) =>
+        {
+            var domain = await pool();
+            return await HeldLeases.ReadAsync(domain) with { IsReading = domain.Share.IsReading ? true : null };
+        })
         .On(async (ListVolumesRequest asked, IProgress<double>? _, CancellationToken stop) =>
         {
             var opened = await storage();

@@ -28,7 +28,7 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
             || domain.Local?.Options is { } options && (options.Uuid == chosen.Domain.Domain || options.Lun == chosen.Domain.Lun));
         var answers = await DomainQuery.AskAsync(
             context.Domains.All.Where(domain => !IsChosen(domain)), (domain, _) => ReadAsync(context, null, domain.Url, wait: false),
-            DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout);
+            DomainQuery.Timeout > MinTimeout ? DomainQuery.Timeout : MinTimeout, DomainQuery.ProbeOf(context.Connect));
         // The user may have given another address of an attached domain.
         return Array.FindAll(answers, one => chosen is null || one.Value?.Domain.Domain != chosen.Domain.Domain);
     }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Workflows.Domains;
 sealed record Answer<TDomain, T>(TDomain Domain, T? Value, Refusal? Failure);
 
 /// <summary>Sends a request to several domains at once. By default, each has <see cref="Timeout"/> to reply.</summary>
-/// <remarks>A domain that passes a probe within that time is waited for, because most requests take longer in a large one.</remarks>
+/// <remarks>A directory that its node is reading is waited for, because most requests take longer in a large one.</remarks>
 static class DomainQuery
 {
     /// <summary>A node opens its socket only after its storage.</summary>

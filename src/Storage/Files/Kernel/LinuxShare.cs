@@ -26,6 +26,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     const int RemovalTries = 100;
 
     readonly ShareThreads threads = new("share");
+    readonly PendingReads reads = new(TimeProvider.System);
 
     /// <summary>The shared <see cref="OvirtLocalLock"/>, held from opening <c>ids</c> for writing until disposal.</summary>
     IDisposable? ovirtLock;
@@ -39,7 +40,9 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     public bool CanPunchHoles => canPunchHoles ??= !ShareMount.Of(Path).IsNfs || HoleProbe.Succeeds(At(DomainFiles.Spm));
 
-    public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => threads.RunAsync<IReadOnlyList<ImageEntry>?>(() =>
+    public bool IsReading => reads.AreAdvancing;
+
+    public Task<IReadOnlyList<ImageEntry>?> ListAsync(string folder, string? texts = null) => QueryAsync<IReadOnlyList<ImageEntry>?>(() =>
     {
         if (StatusOf(At(folder)) is not { } status || (status.Mode & Libc.S_IFMT) != Libc.S_IFDIR)
         {
@@ -53,14 +56,14 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return [.. entries.Select(entry => Read($"{folder}/{entry.Name}", entry.Name, texts)).OfType<ImageEntry>()];
     });
 
-    public Task<ImageEntry?> StatAsync(string path) => threads.RunAsync(() =>
+    public Task<ImageEntry?> StatAsync(string path) => QueryAsync(() =>
     {
         // Refresh the parent first, because its cached entries may lack the file.
         _ = StatusOf(System.IO.Path.GetDirectoryName(At(path))!);
         return StatusOf(At(path)) is { } status ? Describe(System.IO.Path.GetFileName(path), status) : null;
     });
 
-    public Task<byte[]?> ReadAsync(string path) => threads.RunAsync(() => ReadText(path));
+    public Task<byte[]?> ReadAsync(string path) => QueryAsync(() => ReadText(path));
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => ChangeAsync(path, $"{At(path)} cannot be written", () =>
     {
@@ -275,6 +278,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
 
     Task<T> UnlessStoppedAsync<T>(Func<T> change) =>
         threads.RunAsync(() => areWritesStopped ? throw RevertAlarm.StoppedWrite(Path) : change());
+
+    Task<T> QueryAsync<T>(Func<T> read) => reads.TrackAsync(threads.RunAsync(read));
 
     Task<T> ChangeAsync<T>(string path, string what, Func<T> change) => UnlessStoppedAsync(() =>
     {
