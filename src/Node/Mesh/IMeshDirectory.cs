@@ -27,6 +27,9 @@ interface IMeshDirectory
     /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
     bool IsOver(HostGeneration generation);
 
+    /// <summary>True if the generation has certainly renewed its host id within that time.</summary>
+    bool HasRenewedWithin(HostGeneration generation, TimeSpan time);
+
     /// <summary>True if a host of this pool has this key, given as the hexadecimal SHA-256 of its SubjectPublicKeyInfo.</summary>
     /// <remarks>Called during a TLS handshake. It may block for a second to read the LUN.</remarks>
     bool Knows(string key);

@@ -4,7 +4,7 @@ using Akka.Cluster;
 namespace OvirtSpm.Node.Mesh;
 
 /// <summary>
-/// Downs an unreachable member only when the LUN shows that its generation has ended. A network partition alone downs no member.
+/// Downs an unreachable member as soon as the LUN shows that its generation has ended. Only the SPM downs others (<see cref="Downing"/>).
 /// </summary>
 sealed class LeaseDowning(ActorSystem system, Akka.Cluster.Cluster cluster) : IDowningProvider
 {

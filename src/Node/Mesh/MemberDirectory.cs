@@ -104,6 +104,11 @@ sealed class MemberDirectory(
         && (seen.Generation > generation.Generation
             || seen.Generation == generation.Generation && seen.State is HostState.Dead or HostState.Free);
 
+    /// <remarks>This host reads the host ids only at its own renewals, so a renewal may be that much older than its discovery.</remarks>
+    public bool HasRenewedWithin(HostGeneration generation, TimeSpan time) =>
+        membership.Keeper?.Hosts.Find(generation.Host) is { State: HostState.Live } seen && seen.Generation == generation.Generation
+        && clock.GetElapsedTime(0) - seen.Since + controlArea.Timing.RenewalInterval < time;
+
     /// <returns>The host id whose record names this key; null if a read that started after this call finds none.</returns>
     public async ValueTask<int?> HostOfAsync(string key)
     {

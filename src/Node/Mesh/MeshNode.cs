@@ -19,6 +19,8 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     Peer? asked;
     bool hasFounded;
     TimeSpan? strayedSince;
+    (HostGeneration Spm, TimeSpan Since)? lost;
+    Downing downing = new();
     TimeSpan pause, nextBegin, began;
     int port = settings.Port;
 
@@ -29,8 +31,10 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     /// <summary>Checks this host's membership and acts on it. Called twice a second.</summary>
     /// <returns>True if a new actor system has started, and its address must be published.</returns>
-    public async Task<bool> StepAsync(INodeService node)
+    /// <param name="hasFailedProbe">Whether the last direct probe of a host id has failed; null if there are no probes.</param>
+    public async Task<bool> StepAsync(INodeService node, Func<int, bool>? hasFailedProbe = null)
     {
+        hasFailedProbe ??= _ => false;
         if (directory.Self is not { } self)
         {
             return false;
@@ -43,7 +47,12 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         {
             return Now >= nextBegin && await BeginAsync(self, node);
         }
-        switch (MeshStep.Next(Observe(now, self)))
+        var due = downing.Next(Now, now.Unreachable, now.AwaitsRemoval, hasFailedProbe);
+        if (directory.Spm == self)
+        {
+            due.Where(member => member != self).ToList().ForEach(now.Down);
+        }
+        switch (MeshStep.Next(Observe(now, self, hasFailedProbe)))
         {
             case MeshStep.Found:
                 hasFounded = true;
@@ -69,7 +78,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     public async ValueTask DisposeAsync() => await EndAsync();
 
-    MeshState Observe(MeshSystem now, HostGeneration self)
+    MeshState Observe(MeshSystem now, HostGeneration self, Func<int, bool> hasFailedProbe)
     {
         var (place, spm) = (now.Place, directory.Spm);
         var peer = spm is { } there && there != self ? directory.Find(there) : null;
@@ -80,7 +89,23 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         return new MeshState(self, spm, peer, place, asked, hasFounded, Now - strayedSince)
         {
             Members = members.Count, InLargeMesh = leadsOutside ? directory.InLargeMesh : [],
+            Loss = place == MeshPlace.Inside && peer is not null ? LossOf(now, peer.HostGeneration, hasFailedProbe) : null,
         };
+    }
+
+    SpmLoss? LossOf(MeshSystem now, HostGeneration spm, Func<int, bool> hasFailedProbe)
+    {
+        var (isReached, isOwnTrial) = now.Others.GetValueOrDefault(spm);
+        var isCutOff = hasFailedProbe(spm.Host);
+        // Gossip alone is not enough: one member with a broken link would make all others restart.
+        if (isReached || !(isOwnTrial || isCutOff || now.WasRefused))
+        {
+            lost = null;
+            return null;
+        }
+        lost = lost?.Spm == spm ? lost : (spm, Now);
+        var lasted = Now - lost.Value.Since;
+        return new SpmLoss(lasted, now.WasRefused, isCutOff, directory.HasRenewedWithin(spm, lasted));
     }
 
     /// <exception cref="IOException">No port could be bound. A later step retries.</exception>
@@ -114,7 +139,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     async Task EndAsync(MeshSystem former)
     {
         system = null;
-        (asked, hasFounded, strayedSince) = (null, false, null);
+        (asked, hasFounded, strayedSince, lost, downing) = (null, false, null, null, new Downing());
         await former.DisposeAsync();
     }
 }

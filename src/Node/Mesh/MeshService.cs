@@ -24,10 +24,11 @@ sealed class MeshService(
     /// <summary>The number of poll intervals after which all hosts should have read a new key. It allows for one slow read.</summary>
     const int KeyPropagationPolls = 3;
 
-    readonly Dictionary<HostGeneration, TimeSpan> missedFrom = [];
+    readonly Dictionary<HostGeneration, TimeSpan> watchedFrom = [];
     readonly NetworkReports reports = new();
     readonly KeyChange rekeying = new(key, KeyPropagationPolls * recordsPace, clock);
     volatile NetworkView? view;
+    Dictionary<int, HostGeneration> watched = [];
     (HostGeneration? Spm, int Polls) searched;
     TimeSpan? readAt;
     bool isPublished;
@@ -59,6 +60,8 @@ sealed class MeshService(
         (true, _) => "yes",
         _ => "no",
     };
+
+    HostProbes Probes => field ??= new HostProbes(ProbeAsync);
 
     TimeSpan Time => clock.GetElapsedTime(0);
 
@@ -114,25 +117,29 @@ sealed class MeshService(
             await directory.PublishAsync(key.Hash, "", 0, 0, key.NextHash);
             isPublished = true;
         }
-        isPublished &= mesh is null || !await mesh.StepAsync(node);
-        if (mesh?.System is not { } system)
+        isPublished &= mesh is null || !await mesh.StepAsync(node, Probes.HasFailed);
+        if (mesh is null || directory.Self is null)
         {
             Forget();
             return;
         }
+        // The probes go on while the actor system restarts, so that a host that is cut off stays reported.
+        var system = mesh.System;
+        var seen = view = Observe(system);
+        if (system is null)
+        {
+            return;
+        }
         if (system != seenFrom)
         {
-            // A new actor system must join first. Restart the grace periods, so that peers are not yet reported as unreachable.
             (seenFrom, isWarm) = (system, false);
-            missedFrom.Clear();
         }
         WarmUp(system);
-        var seen = Observe(system);
-        view = seen;
-        if (!isPublished || reports.IsDue(Time, seen.Reached, isWhole: seen.Reached == seen.Others && !system.IsAnyMissed))
+        var answering = Probes.Answering;
+        if (!isPublished || (!Probes.IsSurveying && reports.IsDue(Time, answering, isWhole: answering == seen.Others)))
         {
-            await directory.PublishAsync(key.Hash, advertised, system.Port, seen.Reached, key.NextHash);
-            reports.Published(Time, seen.Reached);
+            await directory.PublishAsync(key.Hash, advertised, system.Port, answering, key.NextHash);
+            reports.Published(Time, answering);
             isPublished = true;
         }
     }
@@ -166,40 +173,50 @@ sealed class MeshService(
         return readAt is not { } at || Time - at >= (needsFreshReports ? NetworkView.ReadEvery : recordsPace);
     }
 
-    /// <remarks>
-    /// In Akka, each host monitors at most nine others. In a larger pool they serve as a sample: an isolated host loses them, and a healthy
-    /// host reaches them.
-    /// </remarks>
-    NetworkView Observe(MeshSystem system)
+    NetworkView Observe(MeshSystem? system)
     {
-        var (others, members) = (directory.Others, system.Others);
-        foreach (var gone in missedFrom.Keys.Except(others.Select(peer => peer.HostGeneration)).Except(members.Keys).ToList())
+        var (others, members) = (directory.Others.Select(peer => peer.HostGeneration).ToList(), system?.Others);
+        foreach (var gone in watchedFrom.Keys.Except(others).Except(members?.Keys ?? []).ToList())
         {
-            missedFrom.Remove(gone);
+            watchedFrom.Remove(gone);
         }
         // A host joins the mesh before the LUN shows that it is alive. It must not get time to join again.
-        foreach (var joined in members.Where(member => member.Value is { IsReached: true, IsOwnTrial: true }))
+        foreach (var joined in members?.Where(member => member.Value.IsReached) ?? [])
         {
-            missedFrom[joined.Key] = Time;
+            watchedFrom[joined.Key] = Time;
         }
-        var (reaches, watched) = (new Dictionary<int, bool>(), new List<SeenHost>());
-        foreach (var generation in others.Select(peer => peer.HostGeneration))
-        {
-            var isMember = members.TryGetValue(generation, out var seen);
-            // A host that was reachable before is reported immediately. A new one gets time to join.
-            var from = missedFrom[generation] = seen.IsReached ? Time : missedFrom.GetValueOrDefault(generation, Time + JoinTimeout);
-            if (Time >= from)
-            {
-                reaches[generation.Host] = seen.IsReached;
-                if (seen.IsOwnTrial || !isMember)
-                {
-                    watched.Add(reports.Of(Time, generation.Host, seen.IsReached, directory.MayLead(generation)));
-                }
-            }
-        }
+        others.ForEach(generation => watchedFrom.TryAdd(generation, Time + JoinTimeout));
+        watched = others.Where(generation => Time >= watchedFrom[generation]).ToDictionary(generation => generation.Host);
+        var hints = watched.ToDictionary(host => host.Key, host => HintOf(members, host.Value));
+        Probes.Step(Time, hints, isSpm: directory.Spm == directory.Self);
+        var reaches = watched.Keys.ToDictionary(host => host, host => !Probes.HasFailed(host));
         LogChanges(reaches);
         Reaches = reaches;
-        return NetworkView.Of(watched);
+        return NetworkView.Of(
+            [.. watched.Select(host => reports.Of(Time, host.Key, Probes.IsReached(host.Key), directory.MayLead(host.Value)))]);
+    }
+
+    static HostHint HintOf(IReadOnlyDictionary<HostGeneration, (bool IsReached, bool IsOwnTrial)>? members, HostGeneration host) =>
+        members?.GetValueOrDefault(host) switch
+        {
+            (IsReached: true, IsOwnTrial: true) => HostHint.Answering,
+            (IsReached: true, IsOwnTrial: false) => HostHint.Unsuspected,
+            (IsReached: false, IsOwnTrial: true) => HostHint.Missed,
+            _ => HostHint.Doubted,
+        };
+
+    async Task<ProbeResult> ProbeAsync(int host, bool mustConnectBack)
+    {
+        // A host whose record has not been read yet has no address to probe, which is no failure.
+        if (directory.UrlOf(watched[host]) is not { } url)
+        {
+            return ProbeResult.Reached;
+        }
+        if (!await NodeSocket.AcceptsAsync(url))
+        {
+            return ProbeResult.Failed;
+        }
+        return !mustConnectBack || await IsReachedFrom(url) ? ProbeResult.Reached : ProbeResult.OneWay;
     }
 
     void LogChanges(Dictionary<int, bool> now)

@@ -38,12 +38,24 @@ abstract record MeshStep
         { Place: MeshPlace.Removed } => new Restart("the other hosts removed this host from their member list"),
         { Spm: null } => stay,
         { Place: MeshPlace.Inside } when state.StrayedFor >= TimeoutOf(state) => new Restart("the SPM is in another mesh"),
+        { Loss.WasRefused: true } => new Restart("the other hosts have removed this host while it was cut off"),
+        { Loss: { } loss } when IsLeftBehind(loss, state.Members) => new Restart("the SPM is running, but its messages do not arrive"),
         { Place: MeshPlace.Inside } => stay,
         { Spm: { } spm, Self: var self } when spm == self => state.HasFounded ? stay : JoinOrFound(state),
         // Akka retries a join by itself. Request a new one only if the SPM's endpoint has changed.
         { SpmPeer: { } peer } when state.Asked != peer => new Join(peer),
         _ => stay,
     };
+
+    /// <summary>A dead SPM does not count, because its successor will be in this mesh.</summary>
+    static bool IsLeftBehind(SpmLoss loss, int members)
+    {
+        if (members < LargeMesh && !loss.IsCutOff)
+        {
+            return loss.Lasted >= Downing.CutOffTimeout;
+        }
+        return loss.HasRenewed && loss.Lasted >= LargeMeshTimeout;
+    }
 
     static TimeSpan TimeoutOf(MeshState state) => state.Members >= LargeMesh ? LargeMeshTimeout : StrayTimeout;
 
@@ -58,6 +70,12 @@ abstract record MeshStep
         return member == state.Asked ? stay : new Join(member);
     }
 }
+
+/// <summary>This host is inside a mesh that does not reach the SPM.</summary>
+/// <param name="WasRefused">Another host has quarantined this actor system.</param>
+/// <param name="IsCutOff">The probe of the SPM's API port fails, too.</param>
+/// <param name="HasRenewed">The SPM has renewed its host id since the loss.</param>
+sealed record SpmLoss(TimeSpan Lasted, bool WasRefused, bool IsCutOff, bool HasRenewed);
 
 enum MeshPlace
 {
@@ -81,6 +99,9 @@ enum MeshPlace
 sealed record MeshState(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
     TimeSpan? StrayedFor)
 {
+    /// <summary>Null while this host's mesh reaches the SPM.</summary>
+    public SpmLoss? Loss { get; init; }
+
     /// <summary>The size of this host's mesh.</summary>
     public int Members { get; init; }
 

@@ -64,11 +64,17 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>According to gossip, some member cannot reach another.</summary>
-    public bool IsAnyMissed => !cluster.State.Unreachable.IsEmpty;
+    /// <summary>A member that is on its way out does not count, because its host may already have another actor system.</summary>
+    public IReadOnlySet<HostGeneration> Members => GenerationsOf(cluster.State.Members.Where(member => !IsLeaving(member)));
 
-    public IReadOnlySet<HostGeneration> Members =>
-        cluster.State.Members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>().ToHashSet();
+    /// <summary>The members that, according to gossip, some member cannot reach. Until they are downed, none can be removed.</summary>
+    public IReadOnlySet<HostGeneration> Unreachable => GenerationsOf(cluster.State.Unreachable.Where(member => !IsLeaving(member)));
+
+    /// <summary>A member waits for its removal, before which Akka admits no new actor system at its address.</summary>
+    public bool AwaitsRemoval => cluster.State.Members.Any(IsLeaving);
+
+    /// <summary>Another host has refused this actor system, because its mesh has removed it.</summary>
+    public bool WasRefused => links.WasRefused;
 
     /// <param name="node">Serves the requests of other hosts.</param>
     /// <exception cref="IOException">The port cannot be bound.</exception>
@@ -109,6 +115,14 @@ sealed class MeshSystem : IAsyncDisposable
     }
 
     public void Found() => cluster.Join(cluster.SelfAddress);
+
+    public void Down(HostGeneration host)
+    {
+        foreach (var member in cluster.State.Unreachable.Where(member => HostGeneration.Of(member.Roles) == host))
+        {
+            cluster.Down(member.Address);
+        }
+    }
 
     /// <summary>Starts joining a member's mesh. Akka retries until it succeeds.</summary>
     public void Join(Peer member) => cluster.JoinSeedNodes([AddressOf(member)]);
@@ -167,6 +181,11 @@ sealed class MeshSystem : IAsyncDisposable
     /// <summary>Uses this host's own heartbeats for the members that it monitors, and gossip for the others.</summary>
     bool IsReached(Member member, ClusterEvent.CurrentClusterState now) =>
         cluster.FailureDetector.IsMonitoring(member.Address) ? cluster.FailureDetector.IsAvailable(member.Address) : !now.Unreachable.Contains(member);
+
+    static bool IsLeaving(Member member) => member.Status is MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down;
+
+    static HashSet<HostGeneration> GenerationsOf(IEnumerable<Member> members) =>
+        [.. members.Select(member => HostGeneration.Of(member.Roles)).OfType<HostGeneration>()];
 
     ActorSelection EndpointOf(Peer peer) => system.ActorSelection(new RootActorPath(AddressOf(peer)) / "user" / "node");
 

@@ -16,13 +16,18 @@ sealed class PeerLinks
 
     readonly ConcurrentDictionary<(Address Address, CancellationTokenSource Waiting), byte> waiting = [];
     readonly ConcurrentDictionary<Address, long> lostAt = [];
+    volatile bool wasRefused;
 
     public PeerLinks(ActorSystem system)
     {
         var listener = system.ActorOf(Props.Create(() => new Listener(this)), "links");
         system.EventStream.Subscribe(listener, typeof(AssociationEvent));
         system.EventStream.Subscribe(listener, typeof(QuarantinedEvent));
+        system.EventStream.Subscribe(listener, typeof(ThisActorSystemQuarantinedEvent));
     }
+
+    /// <summary>Some host has quarantined this actor system.</summary>
+    public bool WasRefused => wasRefused;
 
     public bool IsLost(Address address) => lostAt.TryGetValue(address, out var at) && Environment.TickCount64 - at < Gate.TotalMilliseconds;
 
@@ -80,6 +85,7 @@ sealed class PeerLinks
             Receive<AssociationErrorEvent>(failed => links.Lose(failed.RemoteAddress));
             Receive<DisassociatedEvent>(ended => links.Lose(ended.RemoteAddress));
             Receive<QuarantinedEvent>(refused => links.Lose(refused.Address));
+            Receive<ThisActorSystemQuarantinedEvent>(_ => links.wasRefused = true);
         }
     }
 }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>R32: an SPM that has lost its heartbeats probes the API ports of the other hosts.</summary>
+/// <summary>R32: an SPM that seems to be isolated confirms that with probes of all other hosts, in both directions.</summary>
 sealed class ApiProbes(Isolation isolation)
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -8,7 +8,7 @@ sealed class ApiProbes(Isolation isolation)
     Task<bool[]>? running;
     TimeSpan? startedAt;
 
-    /// <summary>Reports a round that has completed, and starts the next one while the heartbeats are lost.</summary>
+    /// <summary>Reports a round that has completed, and starts the next one while the isolation lasts.</summary>
     public void Step(TimeSpan now, INetworkView? network)
     {
         if (running is { IsCompleted: true } completed)

@@ -3,7 +3,7 @@ namespace OvirtSpm.Node.Roles;
 /// <summary>The messaging between hosts. It runs for the lifetime of the node.</summary>
 interface IPeerMessages : INetworkView
 {
-    /// <summary>For the host id of each other live host, whether this host can reach it over the network.</summary>
+    /// <summary>For the host id of each other live host, false if its last probe has failed.</summary>
     IReadOnlyDictionary<int, bool> Reaches { get; }
 
     /// <summary>Authenticates the pool's hosts by their keys.</summary>

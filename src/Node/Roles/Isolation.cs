@@ -10,8 +10,8 @@ namespace OvirtSpm.Node.Roles;
 /// </remarks>
 sealed class Isolation
 {
-    /// <summary>How long the isolation must last before the SPM steps down. Failure detection takes about 5 s more.</summary>
-    public static readonly TimeSpan StepDownDelay = TimeSpan.FromSeconds(5);
+    /// <summary>How long the isolation must last before the SPM steps down. Heartbeats and probes take about 7 s more.</summary>
+    public static readonly TimeSpan StepDownDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>How long an isolated host keeps the role after no other host took it, before it tries to step down again.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMinutes(5);
@@ -41,7 +41,7 @@ sealed class Isolation
             : null;
     }
 
-    /// <summary>Counts the hosts again by their API ports, because lost heartbeats may only mean that messaging is slow.</summary>
+    /// <summary>Counts the hosts again, because the network may have returned since their last probes.</summary>
     /// <param name="accepted">For each other host, whether connections work in both directions.</param>
     public void RecordProbe(TimeSpan now, TimeSpan startedAt, bool[] accepted)
     {

@@ -12,7 +12,7 @@ sealed class NetworkReports
     /// <summary>The minimum interval for publishing a higher count in a healthy network, where no host is waiting for it.</summary>
     static readonly TimeSpan HealthyInterval = TimeSpan.FromSeconds(10);
 
-    /// <param name="isWhole">This host reaches all others, and gossip reports no unreachable member.</param>
+    /// <param name="isWhole">This host reaches all others.</param>
     public bool IsDue(TimeSpan now, int reached, bool isWhole) => published is not { } last || reached < last.Reached
         || (isWhole ? reached != last.Reached && now - last.At >= HealthyInterval : now - last.At >= NetworkView.PublishEvery);
 

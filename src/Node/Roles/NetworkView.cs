@@ -5,8 +5,8 @@ namespace OvirtSpm.Node.Roles;
 /// Each host publishes its count on the LUN, and republishes it while any host is unreachable. Old reports are ignored: the host may have
 /// died since, or the same switch failure may have isolated it too.
 /// </remarks>
-/// <param name="Others">The number of other live hosts with a messaging address that this host monitors; a sample in a large pool.</param>
-/// <param name="Reached">How many of them this host reaches, according to its own heartbeats rather than gossip.</param>
+/// <param name="Others">The number of other live hosts with a messaging address.</param>
+/// <param name="Reached">How many of them have not failed a probe of this host.</param>
 /// <param name="MostReachedElsewhere">The highest count recently published by a host that may become SPM; 0 if there is none.</param>
 sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
 {

@@ -31,8 +31,9 @@ static class NodeLog
     }
 
     /// <summary>The message transport does not await its writes, which fail like this when a peer has died.</summary>
-    public static bool IsClosedConnection(Exception failed) =>
-        failed is ObjectDisposedException && failed.StackTrace?.Contains("at DotNetty.", StringComparison.Ordinal) == true;
+    public static bool IsClosedConnection(Exception failed) => failed is DotNetty.Codecs.DecoderException
+        ? failed.InnerException is ObjectDisposedException
+        : failed is ObjectDisposedException && failed.StackTrace?.Contains("at DotNetty.", StringComparison.Ordinal) == true;
 
     public static ILogger Open(string? levels, ILoggerProvider provider)
     {

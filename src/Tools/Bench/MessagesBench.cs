@@ -135,6 +135,8 @@ static class MessagesBench
 
         public bool IsOver(HostGeneration generation) => false;
 
+        public bool HasRenewedWithin(HostGeneration generation, TimeSpan time) => true;
+
         public bool Knows(string shown) => shown == key;
     }
 }

@@ -95,9 +95,6 @@ internal sealed class PoolHost
     /// <summary>How many others it reaches, as it said last on the LUN.</summary>
     public (ulong Sequence, int Count) Reaches { get; set; }
 
-    /// <summary>It does not reach everybody who lives on the LUN.</summary>
-    public bool Misses { get; set; }
-
     /// <summary>Its heartbeats come too late, although its network works.</summary>
     public bool HasSlowMesh { get; set; }
 

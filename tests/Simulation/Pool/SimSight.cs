@@ -12,13 +12,16 @@ internal sealed class SimSight : INetworkView
     private readonly Membership membership;
     private readonly TimeProvider clock;
     private readonly NetworkReports reports = new();
+    private readonly HostProbes probes;
     private readonly Link[] links;
+    private bool misses;
     private TimeSpan readAt;
 
     public SimSight(PoolWorld world, PoolHost host, Membership membership, TimeProvider clock)
     {
         (this.world, this.host, this.membership, this.clock) = (world, host, membership, clock);
         links = [.. world.Hosts.Select(_ => new Link())];
+        probes = new HostProbes(ProbeAsync);
         Look();
     }
 
@@ -29,13 +32,26 @@ internal sealed class SimSight : INetworkView
 
     public async Task<bool[]> ProbeAsync()
     {
-        bool[] accepted = [.. Living.Select(there => world.Hosts[there.Id - 1].IsUp && world.Network.Answers(host.Id, there.Id))];
+        bool[] accepted = [.. Living.Select(there => Accepts(there.Id))];
         if (accepted.Contains(false))
         {
             await Coordination.Pause.ForAsync(Api.Client.NodeSocket.AnswerLimit, clock, CancellationToken.None);
         }
 
         return accepted;
+    }
+
+    private bool Accepts(int other) => world.Hosts[other - 1].IsUp && world.Network.Answers(host.Id, other);
+
+    private async Task<ProbeResult> ProbeAsync(int other, bool mustConnectBack)
+    {
+        if (Accepts(other))
+        {
+            return ProbeResult.Reached;
+        }
+
+        await Coordination.Pause.ForAsync(Api.Client.NodeSocket.AnswerLimit, clock, CancellationToken.None);
+        return ProbeResult.Failed;
     }
 
     /// <summary>A host is missed a few seconds after its last answer, and back a few seconds after the first.</summary>
@@ -56,30 +72,30 @@ internal sealed class SimSight : INetworkView
         }
 
         var living = Living;
-        var reached = living.Count(there => links[there.Id - 1].IsReached);
-        host.Misses = reached < living.Count;
+        var hints = living.ToDictionary(there => there.Id, there => links[there.Id - 1].IsReached ? HostHint.Answering : HostHint.Missed);
+        probes.Step(now, hints, host.HasTerm);
+        var reached = probes.Answering;
+        misses = reached < living.Count;
         if (!host.Path.IsDown)
         {
             Report(now, reached);
         }
 
         Now = membership.IsValid
-            ? NetworkView.Of([.. living.Select(there => reports.Of(now, there.Id, links[there.Id - 1].IsReached, mayLead: true))])
+            ? NetworkView.Of([.. living.Select(there => reports.Of(now, there.Id, probes.IsReached(there.Id), mayLead: true))])
             : null;
-        clock.CreateTimer(_ => Look(), null, NetworkView.ReadEvery, Timeout.InfiniteTimeSpan);
+        clock.CreateTimer(_ => Look(), null, NetworkView.ReadEvery / 2, Timeout.InfiniteTimeSpan);
     }
 
     private void Report(TimeSpan now, int reached)
     {
-        // Heartbeats tell, too, whom their sender misses.
-        var isWhole = !host.Misses && !world.Hosts.Any(other => other.Misses && links[other.Id - 1].IsReached);
-        if (membership.IsValid && reports.IsDue(now, reached, isWhole))
+        if (membership.IsValid && !probes.IsSurveying && reports.IsDue(now, reached, isWhole: !misses))
         {
             reports.Published(now, reached);
             world.Scheduler.After(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(500, "said after")), () => host.Reaches = (host.Reaches.Sequence + 1, reached));
         }
 
-        if (!host.HasTerm && !host.Misses && now - readAt < TimeSpan.FromSeconds(10))
+        if (now - readAt < (host.HasTerm || misses ? NetworkView.ReadEvery : TimeSpan.FromSeconds(10)))
         {
             return;
         }

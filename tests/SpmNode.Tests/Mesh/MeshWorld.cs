@@ -106,6 +106,8 @@ sealed class MeshHost : IMeshDirectory
         world.Over.ContainsKey(generation)
             || world.Hosts.Any(host => host.Number == generation.Host && host.Generation > generation.Generation);
 
+    public bool HasRenewedWithin(HostGeneration generation, TimeSpan time) => !IsOver(generation);
+
     public bool Knows(string key) => world.Hosts.Any(host => host.IsKnown && host.Key.Hash == key);
 
     /// <summary>It is in one mesh with all of them.</summary>

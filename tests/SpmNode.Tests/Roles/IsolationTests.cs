@@ -16,7 +16,7 @@ public sealed class IsolationTests
     {
         isolation.BeginTerm(now, 7);
         Look(whole, 100);
-        Look(alone, 5);
+        Look(alone, 3);
         Assert.Null(isolation.WhyStepDown(now));
         Look(alone, 1);
         Assert.Equal("this host reaches 0 of 4 other hosts over the network, and another host reaches 3", isolation.WhyStepDown(now));
@@ -47,7 +47,7 @@ public sealed class IsolationTests
     {
         for (var time = 0; time < 100; time++)
         {
-            Look(alone, 5);
+            Look(alone, 3);
             Assert.Null(isolation.WhyStepDown(now));
             Look(whole, 1);
         }
@@ -118,9 +118,9 @@ public sealed class IsolationTests
     [Fact]
     public void One_failed_probe_among_successful_ones_moves_nothing()
     {
-        Look(alone, 4);
+        Look(alone, 2);
         isolation.RecordProbe(now, now, [true, true, false, false]);
-        Look(alone, 4);
+        Look(alone, 2);
         Assert.Null(isolation.WhyStepDown(now));
     }
 
