@@ -25,7 +25,7 @@ static class DomainQuery
     public static TimeSpan HealthTimeout => TimeSpan.FromSeconds(Math.Max(25, Timeout.TotalSeconds));
 
     /// <summary>How long <c>spm status</c> waits for the verdict, which another host's hang delays. Monitors allow it 3 s.</summary>
-    public static TimeSpan StatusHealthTimeout => Timeout / 2;
+    public static TimeSpan StatusHealthTimeout => TimeSpan.FromSeconds(Math.Min(2.5, Timeout.TotalSeconds / 2));
 
     public static Task<Answer<DomainNode, T>[]> AskAsync<T>(
         ConnectNode connect, IEnumerable<DomainNode> domains, Func<NodeClient, Task<T>> ask, TimeSpan? timeout = null) =>
