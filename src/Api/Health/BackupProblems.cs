@@ -96,9 +96,9 @@ static class BackupProblems
         var isSetUp = pool.Reports.Exists(report => hosts.Contains(report.Status.Name) && HasNightlyBackup(report));
         var remedy = isSetUp ? $"Check the nightly backup on {Words.Names(hosts)}" : SetUp(pool, Words.Names(hosts));
         var forget = string.Join(' ', names.Take(Words.MostNames).Select(name => Shell.Word(name)).Prepend("spm backup forget"));
+        var first = pool.Reports.Exists(HasNightlyBackup) ? $"{Exclude}, and " : "";
         yield return new(ProblemCode.BackupOverdue, Severity.Warning, "a backup is overdue",
-            $"there is no backup of {Words.Named("disk", names)} since {since}. {remedy}. If none is needed, run '{forget}'"
-            + (pool.Reports.Exists(HasNightlyBackup) ? $", and {Exclude}" : ""),
+            $"there is no backup of {Words.Named("disk", names)} since {since}. {remedy}. If none is needed, {first}run '{forget}'",
             isSetUp ? Rerun : Configure)
         {
             Hosts = hosts, Disks = names, Guests = [.. overdue.SelectMany(one => users[one.Key], (_, user) => user.Guest).Distinct()],
