@@ -88,6 +88,14 @@ public sealed class RevertGuideTests
         await first.KillAsync("node");
         await reader.DoAsync(first, "cp --sparse=always WWID REPLICA; virsh destroy db; rm WWID");
 
+        reader.On("spm join", async (host, command) =>
+        {
+            var printed = await reader.DoAsync(host, $"{command} --watchdog none");
+            await reader.StartNodeWithoutWaitingAsync(host);
+            await host.UntilAsync("the first site counts as dead", $"spm host list | grep '{first.Name} .* dead'");
+            return printed;
+        });
+        reader.On("spm host confirm-dead", (host, command) => reader.DoAsync(host, $"{command} --yes {first.Name}"));
         await reader.FollowAsync("recovery", "Continue on a replica");
 
         Assert.Equal("running", await second.DoAsync("virsh domstate db"));
