@@ -40,8 +40,9 @@ await() {
 
 # add_disk NUMBER
 add_disk() {
-    local name=d$1 snapshot source
-    api 1 POST volumes "{\"volume\":\"$(</proc/sys/kernel/random/uuid)\",\"virtualSizeBytes\":1073741824,\"format\":\"cow\",\"alias\":\"$name\"}"
+    local name=d$1 snapshot source volume
+    volume=$(</proc/sys/kernel/random/uuid)
+    api 1 POST volumes "{\"volume\":\"$volume\",\"virtualSizeBytes\":1073741824,\"format\":\"cow\",\"alias\":\"$name\"}"
     for snapshot in monday tuesday; do
         api 1 POST "disks/$name/snapshots" "{\"name\":\"$snapshot\"}"
     done
@@ -61,6 +62,8 @@ fill() {
         await 1 leading
         while ((added < disks)); do add_disk $((++added)) >/dev/null; done
         stop TERM 1
+        # The guests' records are preallocated, and almost empty.
+        find "$domain/images" -type f -size 16M -exec fallocate --dig-holes {} \;
         tar -cSf "$disks.tar" -C source .
     done
 }
