@@ -90,11 +90,7 @@ static class DomainList
             return row with { Status = status with { Health = PoolHealth.OfOneNode(status, "the domain is unavailable") } };
         }
         await using var node = TokenClient.OfUser(route.Get(row.Name).Url);
-        var answers = await DomainQuery.AskAsync(
-            [node], async (asked, _) => await PoolHealth.ReadAsync(await asked.OnAsync(on)), DomainQuery.StatusHealthTimeout);
-        var answer = answers[0];
-        var health = answer.Value ?? PoolHealth.OfOneNode(status, PoolHealth.WhyUnread(answer.Failure!));
-        return row with { Status = status with { Health = health } };
+        return row with { Status = status with { Health = await PoolHealth.ReadBrieflyAsync(node, status, on) } };
     }
 
     /// <remarks>

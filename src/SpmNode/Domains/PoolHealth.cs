@@ -33,13 +33,15 @@ static class PoolHealth
     }
 
     /// <summary>For <c>spm status</c>, which must not wait for another host that hangs.</summary>
-    public static async Task<HealthReply> ReadBrieflyAsync(NodeClient node, StatusReply status)
+    /// <param name="on">The host to which the node forwards the request; null to keep the client's target.</param>
+    public static async Task<HealthReply> ReadBrieflyAsync(NodeClient node, StatusReply status, string? on = null)
     {
-        var answers = await DomainQuery.AskAsync([node], (asked, _) => ReadAsync(asked), DomainQuery.StatusHealthTimeout);
+        var answers = await DomainQuery.AskAsync(
+            [node], async (asked, _) => await ReadAsync(await asked.OnAsync(on)), DomainQuery.StatusHealthTimeout);
         return answers[0].Value ?? OfOneNode(status, WhyUnread(answers[0].Failure!));
     }
 
-    public static string WhyUnread(Refusal failure) =>
+    static string WhyUnread(Refusal failure) =>
         failure.Code == RefusalCode.Unavailable ? "the verdict did not arrive in time. 'spm health' waits for it" : failure.Message;
 
     /// <param name="domain">The domain's settings, if the command has used its node's socket.</param>
