@@ -18,7 +18,8 @@ sealed record JournalPlace(IPvArea Pv, long OffsetBytes, JournalGeometry Geometr
         var glances = await ReadHeadersAsync();
         var segment = ArrayPool<byte>.Shared.Rent(JournalGeometry.SegmentBytes);
         var reading = await JournalReading.ReadAsync(
-            Geometry, glances, index => ReadSegmentAsync(index, segment.AsMemory(0, JournalGeometry.SegmentBytes)), block => TookEffect(text, block));
+            Geometry, glances, index => ReadSegmentAsync(index, segment.AsMemory(0, JournalGeometry.SegmentBytes)),
+            block => TookEffect(text, block));
         // Deliberately not in a finally block: after a failed read, the device may still write to the buffer.
         ArrayPool<byte>.Shared.Return(segment);
         return reading;

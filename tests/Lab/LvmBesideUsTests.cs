@@ -7,7 +7,8 @@ namespace OvirtSpm.Lab;
 public class LvmBesideUsTests(ITestOutputHelper output)
 {
     /// <summary>What lvm2 warns of when it reads, without a lock, beside another host that writes: between the text and the kernel's map, or between the
-    /// headers of the two copies. It exits with 0 and shows what is newer. Stock lvm2 as the writer brings the same out of it (README.md).</summary>
+    /// headers of the two copies. It exits with 0 and shows what is newer. Stock lvm2 as the writer brings the same out of it
+    /// (README.md).</summary>
     private static readonly string[] Between =
     [
         "WARNING: Cannot find matching striped segment for ", "WARNING: ignoring metadata seqno ", "WARNING: Inconsistent metadata found for VG ",

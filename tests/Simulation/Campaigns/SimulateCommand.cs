@@ -30,7 +30,8 @@ internal static class SimulateCommand
         }
 
         var clock = Stopwatch.StartNew();
-        var campaign = new Campaign(options.Seed, options.Seeds, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts);
+        var campaign = new Campaign(
+            options.Seed, options.Seeds, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts);
         using (new Timer(_ => Console.Error.WriteLine($"{campaign.Done:N0} of {options.Seeds:N0} seeds, none failed yet"), null, ToldEvery, ToldEvery))
         {
             campaign.Run(Environment.ProcessorCount);

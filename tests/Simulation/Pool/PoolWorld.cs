@@ -128,7 +128,8 @@ internal sealed class PoolWorld : SimWorld
 
     protected override string Replay =>
         $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
-        + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")}{(Options.HasReverts ? " --reverts" : "")} --trace";
+        + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")}"
+        + $"{(Options.HasReverts ? " --reverts" : "")} --trace";
 
     /// <summary>A rate of things that happen once in so long in a world with T = 1 s: slower where T is longer, but not as much.</summary>
     public int Pace(int once) => once * (5 + (2 * Options.IoTimeoutSeconds)) / 7;

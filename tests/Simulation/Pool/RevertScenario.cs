@@ -5,7 +5,7 @@ using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.Simulation.Pool;
 
-/// <summary>R57: a volume is deleted after a snapshot of the LUN, and then all of the snapshot returns, or only some of its sectors.</summary>
+/// <summary>R57: a volume is deleted after a snapshot of the LUN, and then all or some sectors of the snapshot return.</summary>
 internal sealed class RevertScenario(PoolWorld world, RevertFault fault)
 {
     private const long SizeBytes = 128L << 20;
