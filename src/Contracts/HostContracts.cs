@@ -60,6 +60,9 @@ public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<
 {
     /// <summary>The name or host id of the host to fence.</summary>
     public string Host { get; init; } = "";
+
+    /// <summary>Fence the host only if its fence agent reports that it is already off, and leave it off.</summary>
+    public bool OnlyIfOff { get; init; }
 }
 
 /// <param name="Volumes">The number of volumes released; 0 if the host was already fenced.</param>

@@ -1,12 +1,11 @@
-using System.Text;
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>Runs the power agents of fence-agents. Each host has a file of <c>name=value</c> lines, which go to standard input.</summary>
-/// <param name="owner">
-/// The user that must own the files and have sole access to them, because they hold passwords and name a program to run.
-/// </param>
+/// <summary>The folder of fence agents. A host's file is its first level, and each directory <c>HOST.levelN</c> is a further one.</summary>
+/// <remarks>Version 1.3.0 reads only the folder's files, so it never takes one outlet for a host's whole power.</remarks>
+/// <param name="owner">The user that must own the files.</param>
 sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner = 0)
 {
     public const string DefaultFolder = "/etc/spm/fence";
@@ -17,133 +16,84 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     /// <summary>The timeout for one run of an agent. By default, an agent itself waits up to 20 s for the power state to change.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
-    const int StatusOff = 2, MostCharacters = 1 << 16;
+    const int LastLevel = 9;
 
-    /// <summary>The names of the hosts that have a fence agent configuration file.</summary>
-    public IReadOnlyList<string> Hosts => !Directory.Exists(folder) ? []
-        : [.. Directory.GetFiles(folder).Select(Path.GetFileName).OfType<string>()
-            .Where(name => !name.StartsWith('.') && !name.EndsWith('~') && name != DefaultFile).Order(StringComparer.Ordinal)];
+    /// <summary>The names of the hosts that have a file or a further level of their own.</summary>
+    public IReadOnlyList<string> Hosts =>
+    [
+        .. Entries(folder).Where(File.Exists).Select(path => Path.GetFileName(path)).Where(name => name != DefaultFile)
+            .Union(Entries(folder).Select(HostOfLevel).OfType<string>()).Order(StringComparer.Ordinal),
+    ];
 
-    public bool Has(string host) => host == Path.GetFileName(host) && File.Exists(FileOf(host));
+    /// <summary>The entries that are named like a further level, but are not used as one.</summary>
+    public IEnumerable<string> UnusedLevels =>
+        Entries(folder).Where(path => LikeLevel().IsMatch(Path.GetFileName(path)) && HostOfLevel(path) is null);
 
-    /// <exception cref="Refusal">The agent failed, or its file cannot be used.</exception>
-    public async Task<bool> IsOnAsync(string host) => (await RunAsync(host, "status", 0, StatusOff)).ExitCode == 0;
+    public bool Has(string host) => LevelsOf(host) is not [];
 
-    /// <inheritdoc cref="IsOnAsync"/>
-    public Task SwitchAsync(string host, bool on) => RunAsync(host, on ? "on" : "off", 0);
-
-    /// <summary>
-    /// R39, H2: rejects fabric agents. A host behind a closed switch port keeps running, and would write again after <c>on</c>.
-    /// </summary>
-    /// <remarks>
-    /// A fabric agent's metadata declares that <c>on</c> runs automatically when a host joins. A script without metadata is accepted.
-    /// </remarks>
-    /// <exception cref="Refusal">The agent fences storage access instead of power, or cannot be run.</exception>
-    public async Task RequirePowerAgentAsync(string host)
+    /// <summary>A host's levels, in the order in which they are tried.</summary>
+    public IReadOnlyList<FenceLevel> LevelsOf(string host)
     {
-        if (AutomaticUnfencing().IsMatch((await RunAsync(host, "metadata")).Output))
+        List<FenceLevel> levels = [];
+        if (host != Path.GetFileName(host))
         {
-            throw Refusal.Unsupported($"the fence agent of '{host}' cuts the host's access to the storage instead of its power, so its "
-                + $"guests would keep running. Name a power agent, such as fence_ipmilan, in {FileOf(host)}.");
+            return levels;
         }
-    }
-
-    string FileOf(string host) => Path.Combine(folder, Path.Exists(Path.Combine(folder, host)) ? host : DefaultFile);
-
-    /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
-    async Task<(int ExitCode, string Output)> RunAsync(string host, string action, params int[] expected)
-    {
-        var file = FileOf(host);
-        var (agent, options) = Read(file);
-        if (Path.GetFileName(file) == DefaultFile)
+        var first = Path.Combine(folder, Path.Exists(Path.Combine(folder, host)) ? host : DefaultFile);
+        if (File.Exists(first))
         {
-            options.Add(!options.Exists(one => one.Name is "port" or "plug") && !host.Any(char.IsControl) ? ("port", host)
-                : throw Refusal.Invalid($"{file} applies to several hosts, so the node sets the port itself. Remove that line."));
+            levels.Add(new(1, [new FenceAgent(first, host, clock, owner) { IsDefault = Path.GetFileName(first) == DefaultFile }]));
         }
-        var what = $"{agent} (action '{action}' for host '{host}')";
-        var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin") ?? throw Refusal.Unavailable(
-            $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
-        using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", keepInputOpen: true);
-        var errors = new CapturedOutput(process.StandardError, MostCharacters);
-        var output = new CapturedOutput(process.StandardOutput, MostCharacters);
-        _ = FeedAsync(process.StandardInput, string.Concat(options.Select(one => $"{one.Name}={one.Value}\n")) + $"action={action}\n");
-        using var limit = new CancellationTokenSource(Limit, clock);
-        if (!await process.WaitOrKillAsync(CancellationToken.None, limit.Token, () => process.Kill(entireProcessTree: true)))
+        for (var number = 2; number <= LastLevel; number++)
         {
-            throw Refusal.Unavailable($"{what} did not finish within {Limit.TotalSeconds:0} s and was killed.");
-        }
-        if (expected is [] || expected.Contains(process.ExitCode))
-        {
-            return (process.ExitCode, await output.AllAsync(clock, TimeSpan.FromSeconds(5)));
-        }
-        // Agents echo options that they do not know, so a misspelled name must not expose its value either.
-        var redacted = options.Where(one => one.Value.Length > 0 && !Harmless().IsMatch(one.Name))
-            .OrderByDescending(one => one.Value.Length)
-            .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
-                text.Replace(one.Value, "***", StringComparison.Ordinal));
-        var last = redacted.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
-        throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}"
-            + string.Concat(options.Where(one => InlineComment().IsMatch(one.Value)).Select(one =>
-                $". The value of '{one.Name}' includes the text after '#'; a comment needs a line of its own")));
-    }
-
-    static async Task FeedAsync(StreamWriter input, string text)
-    {
-        try
-        {
-            await using var closed = input;
-            await input.WriteAsync(text);
-        }
-        catch (IOException)
-        {
-            // The agent exited without reading its input; the caller checks its exit code.
-        }
-    }
-
-    (string Agent, List<(string Name, string Value)> Options) Read(string path)
-    {
-        List<(string Name, string Value)> options = [];
-        foreach (var (index, line) in ReadPrivate(path).Select(line => line.Trim()).Index())
-        {
-            if (line.Length > 0 && !line.StartsWith('#'))
+            var directory = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{host}.level{number}"));
+            if (HostOfLevel(directory) is not null)
             {
-                options.Add(line.Split('=', 2, StringSplitOptions.TrimEntries) is [{ Length: > 0 } name, var value]
-                    ? (name.ToLowerInvariant(), value) : throw Refusal.Invalid($"line {index + 1} of {path} is not name=value."));
+                // R39: an entry that cannot be read fails its level, because it may stand for a power supply.
+                var agents = Entries(directory).Select(file => new FenceAgent(file, host, clock, owner) { IsFurther = true });
+                levels.Add(new(number, [.. agents]));
             }
         }
-        if (options.Exists(one => one.Name is "action" or "option"))
-        {
-            throw Refusal.Invalid($"{path} sets an action, which the node chooses itself. Remove that line.");
-        }
-        return options.FindAll(one => one.Name == "agent") is [{ Value.Length: > 0 } agent]
-            ? (InlineComment().Replace(agent.Value, "").Trim('"', '\''), options.FindAll(one => one.Name != "agent"))
-            : throw Refusal.Invalid($"{path} must name exactly one agent, as in 'agent=fence_ipmilan'.");
+        return levels;
     }
 
-    string[] ReadPrivate(string path)
+    /// <summary>R39: finds the first level whose agents all control power and report its state. Nothing is switched.</summary>
+    /// <returns>The level, whether it has cut the host's power, and why the earlier levels were passed over.</returns>
+    /// <exception cref="Refusal">No level can be used.</exception>
+    public async Task<(FenceLevel Level, bool IsOff, string? PassedOver)> ReachAsync(string host)
     {
-        try
+        List<Refusal> failures = [];
+        string Reasons() => string.Join("; ", failures.Select(failed => failed.Message.TrimEnd('.'))) + ".";
+        foreach (var level in LevelsOf(host))
         {
-            const UnixFileMode Others = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
-            return OwnDirectory.OwnerOf(path) != owner || (File.GetUnixFileMode(path) & Others) != 0
-                ? throw Refusal.Conflict($"{path} holds a password and names a program that the node runs, so only the node's user may "
-                    + $"have access to it: 'chown {(owner == 0 ? "root" : owner)} {Shell.Word(path)}; chmod 600 {Shell.Word(path)}'.")
-                : new FileInfo(path).Length > MostCharacters ? throw Refusal.Invalid($"{path} is too large for a fence agent's options.")
-                : File.ReadAllLines(path, new UTF8Encoding(false, throwOnInvalidBytes: true));
+            try
+            {
+                await level.RequirePowerAgentsAsync();
+                return (level, await level.IsOffAsync(), failures is [] ? null : Reasons());
+            }
+            catch (Refusal failed)
+            {
+                failures.Add(failed);
+            }
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or DecoderFallbackException)
-        {
-            throw Refusal.Unavailable(
-                $"{path} cannot be read: {(failed is DecoderFallbackException ? "it is not UTF-8" : failed.Message)}");
-        }
+        throw failures is [] ? Refusal.NotFound($"'{host}' has no fence agent in {folder}.") : new Refusal(failures[0].Code, Reasons());
     }
 
-    [GeneratedRegex("^(ip|ipaddr|ipport|port|plug|lanplus|cipher|delay|verbose|ssl.*|.*_timeout|.*_wait|retry_on)$")]
-    private static partial Regex Harmless();
+    /// <returns>Null unless the path is the directory of a further level, and has an agent.</returns>
+    static string? HostOfLevel(string path)
+    {
+        var host = LevelName().Match(Path.GetFileName(path)).Groups[1].Value;
+        return host is not ("" or DefaultFile) && Entries(path).Any() ? host : null;
+    }
 
-    [GeneratedRegex("""<action(?=[^>]*\sname\s*=\s*["']on["'])[^>]*\s(automatic|on_target)\s*=\s*["'](1|true)["']""")]
-    private static partial Regex AutomaticUnfencing();
+    /// <summary>A directory's entries, without hidden files and the backups of editors.</summary>
+    static IEnumerable<string> Entries(string directory) => !Directory.Exists(directory) ? []
+        : Directory.GetFileSystemEntries(directory).Where(path => !Path.GetFileName(path).StartsWith('.') && !path.EndsWith('~'))
+            .Order(StringComparer.Ordinal);
 
-    [GeneratedRegex(@"\s+#.*")]
-    private static partial Regex InlineComment();
+    [GeneratedRegex(@"^(.+)\.level[2-9]$")]
+    private static partial Regex LevelName();
+
+    [GeneratedRegex(@"\.level[-_ ]?[0-9]*$", RegexOptions.IgnoreCase)]
+    private static partial Regex LikeLevel();
 }

@@ -15,7 +15,9 @@ static class FenceCheck
             return
             [
                 .. await CheckPacemakerAsync(node, hasAgent: covered is not [] || agents.Has(FenceAgents.DefaultFile)),
-                .. await Task.WhenAll(covered.Select(host => TryAsync(host, options.FenceDirectory))),
+                .. (await Task.WhenAll(covered.Select(host => CheckLevelsAsync(agents, host)))).SelectMany(findings => findings),
+                .. agents.UnusedLevels.Select(path => Finding.Wrong("fencing", $"{path} is not used as a fence level. A further level is "
+                    + "a directory, named HOST.level2 to HOST.level9, with one file for each of its agents")),
                 .. (covered is [] ? [] : others).Except(covered).Select(host => Finding.Wrong(
                     "fencing", $"'{host}' has no fence agent on this host. Create {Path.Combine(options.FenceDirectory, host)}")),
             ];
@@ -45,18 +47,35 @@ static class FenceCheck
         }
     }
 
-    static async Task<Finding> TryAsync(string host, string folder)
+    /// <summary>Checks every agent of every level, because a further level is otherwise first used in a power failure.</summary>
+    public static async Task<List<Finding>> CheckLevelsAsync(FenceAgents agents, string host)
     {
-        try
+        List<Finding> findings = [];
+        foreach (var level in agents.LevelsOf(host))
         {
-            var agents = ThisHost.FenceAgents(folder);
-            await agents.RequirePowerAgentAsync(host);
-            return Finding.Fine("fencing", $"the agent reports that '{host}' is {(await agents.IsOnAsync(host) ? "on" : "off")}");
+            foreach (var agent in level.Agents)
+            {
+                try
+                {
+                    if (agent.IsUntrustedSbd())
+                    {
+                        findings.Add(Finding.Note("fencing", $"fence_sbd reports that '{host}' is off once a message is on its disk, even "
+                            + "if the host keeps running. Use a power agent. If no host ever runs guests without SBD, add the line "
+                            + $"'sbd=trusted' to {agent.FilePath}"));
+                    }
+                    await agent.RequirePowerAgentAsync();
+                    var state = await agent.IsOnAsync() ? "on" : "off";
+                    findings.Add(Finding.Fine("fencing", agent.IsFurther
+                        ? $"the agent '{Path.GetFileName(agent.FilePath)}' of level {level.Number} reports that '{host}' is {state}"
+                        : $"the agent reports that '{host}' is {state}"));
+                }
+                catch (Refusal failed)
+                {
+                    findings.Add(Finding.Wrong("fencing", failed.Message));
+                }
+            }
         }
-        catch (Refusal failed)
-        {
-            return Finding.Wrong("fencing", failed.Message);
-        }
+        return findings;
     }
 
     static async Task<IEnumerable<string>> OtherHostsAsync(NodeClient node)

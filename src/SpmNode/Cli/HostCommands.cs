@@ -97,7 +97,7 @@ static class HostCommands
             {
                 throw Refusal.Invalid($"host {which} was not fenced. Confirm with --yes.");
             }
-            // Allow for three agent calls (off, status, on), and for observing the host id for 3 T (R39).
+            // Allow for four agent calls (status, off, status, on), and for observing the host id for 3 T (R39).
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(5));
             var reply = await node.AskAsync(new FenceHostRequest(Force: true) { Host = which });
             Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) was fenced: {reply.Volumes} "

@@ -22,7 +22,7 @@ public sealed class FenceAgentsTests : IDisposable
         var agents = Configure(
             "note \"arguments: $#\"; note $(cat); exit 2", "# the BMC\r\n IP = 10.0.0.2 \r\n\r\npassword=a=b#ü\r\n",
             Encoding.GetEncoding(encoding));
-        Assert.False(await agents.IsOnAsync("b"));
+        Assert.False(await agents.Of("b").IsOnAsync());
         Assert.Equal(["arguments: 0", "ip=10.0.0.2 password=a=b#ü action=status"], scripts.Noted);
     }
 
@@ -30,7 +30,7 @@ public sealed class FenceAgentsTests : IDisposable
     public async Task A_failure_is_reported_without_the_values_that_may_be_secret()
     {
         var agents = Configure("echo \"cannot use $(cat | tr '\\n' ' ')\" >&2; exit 1", "ip=10.0.0.2\npasword=hunter2\n");
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.SwitchAsync("b", on: false));
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.Of("b").SwitchAsync(on: false));
         Assert.EndsWith("exited with 1: cannot use ip=10.0.0.2 pasword=*** action=off", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -40,7 +40,7 @@ public sealed class FenceAgentsTests : IDisposable
     [InlineData("agent=fence_other\n", "exactly one agent")]
     public async Task A_file_that_cannot_be_meant_runs_nothing(string options, string cause)
     {
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => Configure("note ran", options).SwitchAsync("b", on: false));
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => Configure("note ran", options).Of("b").SwitchAsync(on: false));
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", refusal.Message, StringComparison.Ordinal);
         Assert.Empty(scripts.Noted);
@@ -51,7 +51,7 @@ public sealed class FenceAgentsTests : IDisposable
     {
         var (agents, file) = (Configure("exit 1", ""), Path.Combine(scripts.Folder, "fence/b"));
         File.WriteAllText(file, $"agent=\"{File.ReadAllText(file).Split('=')[1].Trim()}\" # IPMI\npassword=hunter2 # old\n");
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.SwitchAsync("b", on: false));
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.Of("b").SwitchAsync(on: false));
         Assert.Contains("'password' includes the text after '#'", refusal.Message, StringComparison.Ordinal);
     }
 
@@ -60,7 +60,7 @@ public sealed class FenceAgentsTests : IDisposable
     {
         var agents = Configure("note ran", "");
         File.SetUnixFileMode(Path.Combine(scripts.Folder, "fence/b"), Private | UnixFileMode.OtherRead);
-        Assert.Contains("chmod 600", (await Assert.ThrowsAsync<Refusal>(() => agents.IsOnAsync("b"))).Message, StringComparison.Ordinal);
+        Assert.Contains("chmod 600", (await Assert.ThrowsAsync<Refusal>(agents.Of("b").IsOnAsync)).Message, StringComparison.Ordinal);
         Assert.False(agents.Has("../fence/b"));
     }
 
@@ -71,7 +71,7 @@ public sealed class FenceAgentsTests : IDisposable
     [InlineData("echo unknown action; exit 1", true)]
     public async Task An_agent_that_cuts_a_fabric_is_refused(string script, bool isAccepted)
     {
-        var refusal = await Record.ExceptionAsync(() => Configure($"note $(cat); {script}", "").RequirePowerAgentAsync("b"));
+        var refusal = await Record.ExceptionAsync(() => Configure($"note $(cat); {script}", "").Of("b").RequirePowerAgentAsync());
         Assert.Equal(isAccepted ? null : RefusalCode.Unsupported, ((Refusal?)refusal)?.Code);
         Assert.Equal(["action=metadata"], scripts.Noted);
     }
@@ -80,7 +80,7 @@ public sealed class FenceAgentsTests : IDisposable
     public async Task An_agent_that_hangs_is_killed()
     {
         var clock = new ManualClock();
-        var switching = Configure("sleep 1000", "", clock: clock).SwitchAsync("b", on: false);
+        var switching = Configure("sleep 1000", "", clock: clock).Of("b").SwitchAsync(on: false);
         clock.Pass(FenceAgents.Limit);
         Assert.Contains("was killed", (await Assert.ThrowsAsync<Refusal>(() => switching)).Message, StringComparison.Ordinal);
     }
@@ -91,11 +91,12 @@ public sealed class FenceAgentsTests : IDisposable
         var (agents, folder) = (Configure("note $(cat)", "sbd=trusted\n"), Path.Combine(scripts.Folder, "fence"));
         Assert.False(agents.Has("c"));
         File.Copy($"{folder}/b", $"{folder}/default");
-        Assert.True(agents.Has("c") && await agents.IsOnAsync("c") && await agents.IsOnAsync("b"));
+        Assert.True(agents.Has("c") && await agents.Of("c").IsOnAsync() && await agents.Of("b").IsOnAsync());
         Assert.Equal(["sbd=trusted port=c action=status", "sbd=trusted action=status"], scripts.Noted);
         Assert.Equal(["b"], agents.Hosts);
         await File.AppendAllTextAsync($"{folder}/default", "Plug=3\n");
-        Assert.Contains("sets the port itself", (await Assert.ThrowsAsync<Refusal>(() => agents.SwitchAsync("c", on: false))).Message);
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => agents.Of("c").SwitchAsync(on: false));
+        Assert.Contains("sets the port itself", refusal.Message);
     }
 
     FenceAgents Configure(string script, string options, Encoding? encoding = null, TimeProvider? clock = null)
@@ -105,4 +106,9 @@ public sealed class FenceAgentsTests : IDisposable
         File.SetUnixFileMode(Path.Combine(folder, "b"), Private);
         return new FenceAgents(folder, clock ?? TimeProvider.System, Native.geteuid());
     }
+}
+
+file static class OnlyAgent
+{
+    public static FenceAgent Of(this FenceAgents agents, string host) => Assert.Single(Assert.Single(agents.LevelsOf(host)).Agents);
 }

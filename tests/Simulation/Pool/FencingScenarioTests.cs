@@ -65,6 +65,54 @@ public sealed class FencingScenarioTests
     }
 
     [Fact]
+    public void R39_a_controller_that_does_not_answer_uses_up_no_attempt()
+    {
+        world.Agent = AgentBehavior.Unreachable;
+        LoseVictim();
+        for (var round = 0; round < 5; round++)
+        {
+            Assert.NotNull(Activate());
+            world.RunFor(Seconds(90));
+        }
+
+        Assert.Empty(world.AgentActions);
+        Assert.Contains("has not succeeded yet", Assert.Single(spm.Pool!.Warnings).Text, StringComparison.Ordinal);
+        world.Agent = AgentBehavior.LeavesOff;
+        Assert.Null(Activate());
+        Assert.Equal(["off", "on"], world.AgentActions);
+        world.RunFor(Seconds(4));
+        Assert.Empty(spm.Pool.Warnings);
+    }
+
+    [Fact]
+    public void R38_a_host_that_returns_while_its_controller_is_asked_is_not_fenced()
+    {
+        LoseVictim();
+        world.AgentAnswersAfter = Seconds(50);
+        victim.RestartAfter(Seconds(5));
+        Assert.Contains("is not fenced", Fence(onlyIfOff: false)?.Message, StringComparison.Ordinal);
+        Assert.Empty(world.AgentActions);
+    }
+
+    [Fact]
+    public void R39_a_request_for_a_host_that_is_off_spares_one_that_is_on_and_switches_none_on()
+    {
+        world.HidesPowerState = true;
+        LoseVictim();
+        for (var round = 0; round < 5; round++)
+        {
+            Assert.Contains("it is not off", Fence(onlyIfOff: true)?.Message, StringComparison.Ordinal);
+        }
+
+        Assert.Empty(world.AgentActions);
+        Assert.Empty(spm.Pool!.Warnings);
+        world.HidesPowerState = false;
+        Assert.Null(Fence(onlyIfOff: true));
+        Assert.Null(Activate());
+        Assert.Equal(["off"], world.AgentActions);
+    }
+
+    [Fact]
     public void R40_a_fenced_host_that_stays_off_can_be_forgotten_and_replaced()
     {
         LoseVictim();
@@ -130,6 +178,9 @@ public sealed class FencingScenarioTests
     }
 
     private Refusal? Activate() => Try(world, world.Leader!, () => world.Leader!.ActivateAsync(Disk));
+
+    private Refusal? Fence(bool onlyIfOff) => Try(world, spm, () =>
+        spm.NeedingDiskAsync(() => spm.Pool!.AskAsync(new FenceHostRequest { Host = $"{victim.Id}", OnlyIfOff = onlyIfOff })));
 
     private void LoseVictim()
     {

@@ -100,6 +100,8 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>The agent reports every host as on, as it does for one that hangs.</summary>
     public bool HidesPowerState { get; set; }
 
+    public TimeSpan AgentAnswersAfter { get; set; }
+
     public List<string> AgentActions { get; } = [];
 
     public StrayIo Stray { get; }

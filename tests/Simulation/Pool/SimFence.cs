@@ -5,7 +5,7 @@ using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 
-internal enum AgentBehavior { Fails, Lies, Works, LeavesOff }
+internal enum AgentBehavior { Fails, Lies, Works, LeavesOff, Unreachable }
 
 /// <summary>One host's fence agent, which takes its time, sometimes fails, and sometimes reports what it did not do.</summary>
 /// <remarks>C12: it is never asked to power off a machine that answers, or without a request that needs a disk.</remarks>
@@ -15,9 +15,17 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
 
     public bool Covers(HostRecord host) => true;
 
-    public Task CheckAsync(HostRecord host) => Task.CompletedTask;
+    public async Task<HostSwitch> ReachAsync(HostRecord host)
+    {
+        if (world.AgentAnswersAfter > TimeSpan.Zero)
+        {
+            await Pause.ForAsync(world.AgentAnswersAfter, clock, CancellationToken.None);
+        }
 
-    public Task<bool> IsOffAsync(HostRecord host) => Task.FromResult(world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState);
+        var isOff = world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState;
+        return world.Agent == AgentBehavior.Unreachable ? throw Refusal.Unavailable("the controller does not answer.")
+            : new HostSwitch(isOff, () => FenceAsync(host), () => UnfenceAsync(host));
+    }
 
     public Task<HostSign> ProbeAsync(HostRecord host)
     {
@@ -31,7 +39,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         return Task.FromResult(sign);
     }
 
-    public async Task FenceAsync(HostRecord host)
+    private async Task FenceAsync(HostRecord host)
     {
         if (answering.Contains(host.Host))
         {
@@ -64,7 +72,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         world.Hosts[host.Host - 1].Reset();
     }
 
-    public Task UnfenceAsync(HostRecord host)
+    private Task UnfenceAsync(HostRecord host)
     {
         world.AgentActions.Add("on");
         if (poweredOff.Remove(host.Host) && world.Agent != AgentBehavior.LeavesOff)

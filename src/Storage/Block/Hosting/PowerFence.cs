@@ -12,8 +12,6 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 
     public bool Covers(HostRecord host) => host.Url.Length > 0 && agents.Has(host.Name);
 
-    public Task CheckAsync(HostRecord host) => agents.RequirePowerAgentAsync(host.Name);
-
     public async Task<HostSign> ProbeAsync(HostRecord host)
     {
         try
@@ -44,27 +42,22 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         }
     }
 
-    public async Task<bool> IsOffAsync(HostRecord host)
+    public async Task<HostSwitch> ReachAsync(HostRecord host)
     {
-        try
+        var (level, isOff, passedOver) = await agents.ReachAsync(host.Name);
+        return new HostSwitch(isOff, () => SwitchOffAsync(host, level), level.SwitchOnAsync)
         {
-            return !await agents.IsOnAsync(host.Name);
-        }
-        catch (Refusal)
-        {
-            // The attempt after the full wait reports the agent's error.
-            return false;
-        }
+            Detour = passedOver is null ? null : $"Fence level {level.Number} was used, because {passedOver}",
+        };
     }
 
-    public async Task FenceAsync(HostRecord host)
+    static async Task SwitchOffAsync(HostRecord host, FenceLevel level)
     {
-        await agents.SwitchAsync(host.Name, on: false);
-        if (await agents.IsOnAsync(host.Name))
+        // R39: the state is read after the last agent has switched, because one live power supply keeps the host running.
+        await level.SwitchOffAsync();
+        if (!await level.IsOffAsync())
         {
             throw Refusal.Conflict($"the fence agent of '{host.Name}' reported success, but its status says that the host is still on.");
         }
     }
-
-    public Task UnfenceAsync(HostRecord host) => agents.SwitchAsync(host.Name, on: true);
 }

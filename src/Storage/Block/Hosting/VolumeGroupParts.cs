@@ -20,8 +20,8 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Wires the block-specific parts of a node: data path, activation, extend requests, guest monitoring and fencing.</summary>
 static class VolumeGroupParts
 {
-    /// <summary>One fence request runs the agent up to four times.</summary>
-    static readonly TimeSpan FenceLimit = 4 * FenceAgents.Limit;
+    /// <summary>One fence request runs an agent five times. The SPM completes a request that takes longer.</summary>
+    static readonly TimeSpan FenceLimit = 5 * FenceAgents.Limit;
 
     static readonly TimeSpan ViewLimit = TimeSpan.FromSeconds(15);
 

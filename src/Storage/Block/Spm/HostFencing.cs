@@ -13,13 +13,20 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     /// <summary>When the last attempt on each host id failed.</summary>
     readonly ConcurrentDictionary<int, TimeSpan> failedAt = [];
 
+    /// <summary>The generation of each host id for which no fence level answered at the last try. Such a try is not an attempt.</summary>
+    readonly ConcurrentDictionary<int, ulong> unreachable = [];
+
     TimeSpan Now => clock.GetElapsedTime(0);
 
     public IEnumerable<string> Warnings =>
-        from tried in FenceAttempts.In(term.Volumes.Group.Tags)
+        from tried in Failures
         where membership.Keeper?.Hosts.Find(tried.Host) is { State: not HostState.Free } seen && seen.Generation == tried.Generation
         select $"fencing of {KnownHost.Label(tried.Host, membership.RecordOf(tried.Host, tried.Generation)?.Name)} has not succeeded"
             + $"{(tried.Count >= FenceAttempts.Limit ? ", and is not repeated automatically" : " yet")}. {Advice(tried.Host)}";
+
+    IEnumerable<FenceAttempts> Failures => FenceAttempts.In(term.Volumes.Group.Tags)
+        .Concat(unreachable.OrderBy(host => host.Key).Select(host => new FenceAttempts(host.Key, host.Value, 0)))
+        .DistinctBy(tried => (tried.Host, tried.Generation));
 
     public async Task<FenceHostReply> FenceAsync(FenceHostRequest request)
     {
@@ -47,9 +54,20 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             if (!request.Force)
             {
                 RefuseRepetition(host);
-                await RefuseUnlessSilentAsync(host, power);
+                // An agent is not run for a host that may be renewing its host id.
+                RefuseUnlessExpired(host, isOff: true);
             }
-            return await AttemptAsync(host, power);
+            var found = await ReachAsync(host, power, request.Force);
+            if (request.OnlyIfOff && !found.WasOff)
+            {
+                throw Refusal.Conflict($"{host} is not fenced: it is not off, and the request was only for a host that is.");
+            }
+            if (!request.Force)
+            {
+                // R38: the host may have returned while an agent took its time, so this check comes last.
+                await RefuseUnlessSilentAsync(host, power, found.WasOff);
+            }
+            return await AttemptAsync(host, power, request.OnlyIfOff ? found with { OnAsync = () => Task.CompletedTask } : found);
         }
         finally
         {
@@ -58,8 +76,12 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     }
 
     /// <summary>Withdraws the warning about a host that an operator has confirmed dead.</summary>
-    public Task ClearAttemptsAsync(int host) => AttemptTags(term.Volumes.Group.Tags, host) is [] ? Task.CompletedTask
-        : term.Worker.SubmitAsync($"confirm host id {host} dead", draft => draft.ChangeVgTags(AttemptTags(draft.Tags, host), []));
+    public Task ClearAttemptsAsync(int host)
+    {
+        unreachable.TryRemove(host, out _);
+        return AttemptTags(term.Volumes.Group.Tags, host) is [] ? Task.CompletedTask
+            : term.Worker.SubmitAsync($"confirm host id {host} dead", draft => draft.ChangeVgTags(AttemptTags(draft.Tags, host), []));
+    }
 
     static string Advice(int host) => "See 'spm events --kind fence-failed', and check that the agent has left no other machine off. "
         + $"Then correct the agent and run 'spm host fence {Shell.Word(host)}', or power the host off and run "
@@ -95,18 +117,52 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    /// <summary>R38: fails unless the host id has expired and the host is unreachable or has lost its storage.</summary>
-    async Task RefuseUnlessSilentAsync(KnownHost host, IHostFence fence)
+    /// <summary>R39: asks for the power state first. If no level answers, nothing is switched, and no attempt is counted.</summary>
+    async Task<HostSwitch> ReachAsync(KnownHost host, IHostFence fence, bool isForced)
     {
-        var keeper = membership.Keeper!;
-        bool IsSilentFor(TimeSpan time) =>
-            host.State is not (HostState.Free or HostState.Unreadable) && keeper.SteadyFor > time && Now - host.View.Since > time;
+        try
+        {
+            var found = await fence.ReachAsync(host.Record!);
+            unreachable.TryRemove(host.Id, out _);
+            return found;
+        }
+        catch (Refusal failed)
+        {
+            if (!isForced)
+            {
+                // The agent's error matters only once the host would have been fenced.
+                await RefuseUnlessSilentAsync(host, fence, isOff: false);
+            }
+            // These tries have no limit, so only the first becomes an event.
+            if (isForced || !unreachable.TryGetValue(host.Id, out var generation) || generation != host.View.Generation)
+            {
+                NoteFailure(host, failed.Message);
+            }
+            failedAt[host.Id] = Now;
+            if (!isForced)
+            {
+                unreachable[host.Id] = host.View.Generation;
+            }
+            throw;
+        }
+    }
+
+    void NoteFailure(KnownHost host, string why) => counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {why}");
+
+    void RefuseUnlessExpired(KnownHost host, bool isOff)
+    {
         // H3: the wait for the expiry spares running guests, and a host that is off has none.
-        if (!IsSilentFor(LeaseTiming.ExpiryOf(Timeout(host)))
-            && !(IsSilentFor(LeaseTiming.CloneWatchTime(Timeout(host))) && await fence.IsOffAsync(host.Record!)))
+        var wait = isOff ? LeaseTiming.CloneWatchTime(Timeout(host)) : LeaseTiming.ExpiryOf(Timeout(host));
+        if (host.State is HostState.Free or HostState.Unreadable || !(membership.Keeper!.SteadyFor > wait && Now - host.View.Since > wait))
         {
             throw Refusal.Conflict($"{host} is not fenced: its host id was not seen to expire while the SPM's storage was working.");
         }
+    }
+
+    /// <summary>R38: fails unless the host id has expired and the host is unreachable or has lost its storage.</summary>
+    async Task RefuseUnlessSilentAsync(KnownHost host, IHostFence fence, bool isOff)
+    {
+        RefuseUnlessExpired(host, isOff);
         if (await fence.ProbeAsync(host.Record!) == HostSign.Answers)
         {
             throw Refusal.Conflict($"{host} is not fenced: its machine answers at {host.Record!.Url}, so its guests may be running.");
@@ -117,26 +173,26 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence)
+    async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence, HostSwitch found)
     {
         FenceHostReply reply;
         try
         {
-            await fence.CheckAsync(host.Record!);
-            reply = await PowerCycleAsync(host, fence);
+            reply = await PowerCycleAsync(host, fence, found);
         }
         catch (Refusal failed)
         {
             failedAt[host.Id] = Now;
-            counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {failed.Message}");
+            NoteFailure(host, failed.Message);
             throw;
         }
-        counters.Fenced(true, $"{host} was fenced; volumes released: {reply.Volumes}{(reply.Problem is { } why ? $". {why}" : "")}");
+        string?[] told = [$"{host} was fenced; volumes released: {reply.Volumes}", reply.Problem, found.Detour];
+        counters.Fenced(true, string.Join(". ", told.OfType<string>()));
         await term.Domain.ReadMetadataAsync();
         return reply;
     }
 
-    async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence)
+    async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence, HostSwitch found)
     {
         // R39, H1: read the map before the power-off, so that every boot found in it has ended afterwards.
         var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
@@ -148,7 +204,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         string? staysOff;
         try
         {
-            await fence.FenceAsync(record);
+            await found.OffAsync();
             await RefuseSignsOfLifeAsync(host, fence);
             await term.CommitAsync($"fence host id {host.Id}", $"{host} was powered off, but its volumes were not released", draft =>
             {
@@ -163,18 +219,18 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         finally
         {
             // R39: an agent that failed may still have cut the power, possibly of another machine.
-            staysOff = await PowerOnAsync(record, fence);
+            staysOff = await PowerOnAsync(found);
         }
         return failure is null ? new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff }
             : throw (staysOff is null ? failure : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}"));
     }
 
     /// <returns>Why the host stays off; null if it was powered on.</returns>
-    static async Task<string?> PowerOnAsync(HostRecord record, IHostFence fence)
+    static async Task<string?> PowerOnAsync(HostSwitch found)
     {
         try
         {
-            await fence.UnfenceAsync(record);
+            await found.OnAsync();
             return null;
         }
         catch (Refusal staysOff)

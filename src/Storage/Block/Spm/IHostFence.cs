@@ -18,20 +18,9 @@ interface IHostFence
     /// <summary>Whether fencing is configured for the given host.</summary>
     bool Covers(HostRecord host);
 
-    /// <summary>Checks the configuration without changing the host's state.</summary>
-    /// <exception cref="Refusal">The host cannot be fenced safely.</exception>
-    Task CheckAsync(HostRecord host);
-
     Task<HostSign> ProbeAsync(HostRecord host);
 
-    /// <summary>Whether the agent reports that the host has no power; false if it cannot tell.</summary>
-    Task<bool> IsOffAsync(HostRecord host);
-
-    /// <summary>Returns when no write of the host's current boot can be issued any more.</summary>
-    /// <exception cref="Refusal">The fencing could not be confirmed.</exception>
-    Task FenceAsync(HostRecord host);
-
-    /// <summary>Powers the host on again.</summary>
-    /// <exception cref="Refusal">The host remains fenced.</exception>
-    Task UnfenceAsync(HostRecord host);
+    /// <summary>Finds a switch that reports the host's power state, and does not change that state.</summary>
+    /// <exception cref="Refusal">No switch answers, or none can fence the host safely.</exception>
+    Task<HostSwitch> ReachAsync(HostRecord host);
 }
