@@ -75,8 +75,8 @@ public sealed class FencingTests : IDisposable
         (await a.TypeAsync($"spm volume create --size 1G --alias db {AtA}")).Succeeded();
         (await b.TypeAsync($"spm volume activate db {AtB}")).Succeeded();
 
-        // No controller listens at this address.
-        await ConfigureAsync(a, SimulatedBmc.Options);
+        // No controller listens at this address, so the agent need not wait long.
+        await ConfigureAsync(a, $"{SimulatedBmc.Options}\npower_timeout=2");
         await b.PlugAsync(false);
         (await b.TypeAsync("kill -KILL $(pidof spm)")).Succeeded();
         await RefusedUntilAsync(a, "(action 'status' for host 'hostb') exited with");
