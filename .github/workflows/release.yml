@@ -56,4 +56,10 @@ jobs:
     steps:
       - run: gh run download "$GITHUB_RUN_ID" --name packages
       - run: sha256sum --check SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "ovirt-spm ${GITHUB_REF_NAME#v}" --notes '' ./*.deb SHA256SUMS
+      - name: Create the draft
+        run: |
+          docs=$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs
+          notes="Before you upgrade, read [the upgrade guide]($docs/guides/upgrading.md)"
+          notes="$notes and [the steps for the release that you run now]($docs/reference/upgrades.md)."
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "ovirt-spm ${GITHUB_REF_NAME#v}" --notes "$notes" \
+            ./*.deb SHA256SUMS
