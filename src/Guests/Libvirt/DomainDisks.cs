@@ -1,3 +1,4 @@
+using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.References;
@@ -72,6 +73,11 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
             + $"Remove it with {Advice.RemoveDrive(domain.Name, disk.Xml.Target)}, "
             + "and attach it again if 'spm disk list' still shows it.");
         var chain = GuestDisk.Chain(top, all);
+        if (chain is [_, .., { Slot.Format: VolumeFormat.Raw }] && disk.Xml.Element.Elements("source").Elements("encryption").Any())
+        {
+            throw Refusal.Conflict($"{disk.Xml.Target} of domain '{domain.Name}' has libvirt's <encryption>, with which QEMU cannot open "
+                + $"a disk that has snapshots. Delete them; 'spm snapshot list {Shell.Word(top.Alias ?? top.Name)}' shows them.");
+        }
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
             id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top) || chain.Any(one => one.Uuid == id));
         foreach (var (depth, (name, layer)) in disk.Names.Zip(disk.Layers).Index())

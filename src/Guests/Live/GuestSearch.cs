@@ -85,7 +85,10 @@ sealed class GuestSearch(LiveHost host)
 
     static async Task<bool> HasAsync(LiveGuest guest, IReadOnlyList<Guid> volumes) =>
         volumes.Count > 0
-        && (await guest.LayoutAsync()).Images.Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
+        && await guest.LayoutAsync() is var graph
+        // An encrypted image has no format node, so only its chain lists it.
+        && graph.Images.Concat(graph.Chains.SelectMany(chain => chain.Images).Where(image => image.IsEncrypted))
+            .Any(image => guest.VolumeOf(image) is { } volume && volumes.Contains(volume));
 
     /// <returns>Null if no QEMU is running.</returns>
     /// <exception cref="Refusal">QEMU is running but does not respond, or its QMP socket belongs to a manager.</exception>

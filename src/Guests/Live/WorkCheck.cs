@@ -56,6 +56,13 @@ sealed class WorkCheck(LiveHost host)
         {
             return disks;
         }
+        // QEMU would work above the encryption, so a backup or a new layer would hold plain data, which the guest cannot open.
+        if (disks.FirstOrDefault(disk => disk.Image.IsEncrypted) is { } encrypted)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' uses disk '{encrypted.Top.Alias ?? encrypted.Top.Name}' with QEMU's own LUKS "
+                + $"encryption (libvirt's <encryption>), which rules out a {asked.Kind} while it runs. Stop the guest to back up, move "
+                + "or resize that disk. It must not have snapshots.");
+        }
         if (disks.FirstOrDefault(disk => disk.Image.ReadOnly || host.Find(disk.Top.Uuid) is not { ReadOnly: false }) is { } read)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' has volume {read.Top.Name} open read-only.");

@@ -20,6 +20,9 @@ public sealed record OpenImage(string Node, string FileNode, string Path, string
 {
     /// <summary>The image has lazy refcounts that are not up to date.</summary>
     public bool IsDirty { get; init; }
+
+    /// <summary>QEMU's LUKS driver is above this image, so the guest sees other bytes than the volume has.</summary>
+    public bool IsEncrypted { get; init; }
 }
 
 /// <summary>The backing chain of a QEMU device or export.</summary>
@@ -58,7 +61,11 @@ public sealed record BlockGraph(IReadOnlyList<OpenChain> Chains, IReadOnlyList<O
                 yield return node;
         }
 
-        OpenImage Image(string node) => ReadImage(byName[node].FirstOrDefault(), byName[Walk(node, above => Child(above, "file")).Last()].FirstOrDefault());
+        string Bottom(string node) => Walk(node, above => Child(above, "file")).Last();
+
+        var encrypted = byName.Where(node => node.First().Text("drv") == "luks").Select(node => Bottom(node.Key)).ToHashSet();
+        OpenImage Image(string node) => ReadImage(byName[node].FirstOrDefault(), byName[Bottom(node)].FirstOrDefault())
+            with { IsEncrypted = encrypted.Contains(Bottom(node)) };
 
         OpenChain Chain(string root) => new(root,
         [
