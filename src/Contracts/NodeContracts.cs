@@ -70,6 +70,9 @@ public sealed record StatusReply(
     /// <summary>Why no host could replace an SPM on another host, with the remedy; null if one could.</summary>
     public string? WhyNoSuccessor { get; init; }
 
+    /// <summary>The encryption of each block device of a domain on LUNs. Null from nodes up to version 1.3.0.</summary>
+    public IReadOnlyList<EncryptionReply>? Encryption { get; init; }
+
     /// <summary>The health of the whole domain. Only <c>spm status --json</c> adds it.</summary>
     public HealthReply? Health { get; init; }
 }
@@ -118,7 +121,18 @@ public sealed record WarningReply(string Level, string Text)
 public sealed record MultipathReply(string Device, string Name, string Wwid, IReadOnlyList<PathReply> Paths, double? QueueSeconds);
 
 /// <param name="Failures">How often the path has failed since the multipath device was created.</param>
-public sealed record PathReply(string Name, string Number, bool Usable, int Failures);
+public sealed record PathReply(string Name, string Number, bool Usable, int Failures)
+{
+    /// <summary>An NVMe path that is connected, but carries no I/O until the array fails over to it.</summary>
+    public bool Standby { get; init; }
+
+    public string Describe() => this switch
+    {
+        { Standby: true } => $"{Name} standby",
+        { Usable: false } => $"{Name} failed",
+        _ => Name,
+    };
+}
 
 public sealed record ActiveVolumeReply(
     string Volume, bool ReadOnly, string Socket, long AllocatedBytes, long MaximumBytes, long HeldWrites, double LongestHoldSeconds, bool Exclusive = false);

@@ -135,6 +135,10 @@ internal static unsafe class DeviceOpening
             : $"file {status.FileSystemMajor}:{status.FileSystemMinor}:{status.Inode}";
     }
 
+    /// <returns>The number of a block device, as <c>MAJOR:MINOR</c>; null for any other path.</returns>
+    public static string? NumberOf(string path) =>
+        File.Exists(path) && IdentityOf(path).Split(' ') is ["device", var number] ? number : null;
+
     static void RefuseOtherKinds(string path, FileStatus status)
     {
         if ((status.Mode & Libc.S_IFMT) is not (Libc.S_IFBLK or Libc.S_IFREG))

@@ -14,10 +14,43 @@ static class Sysfs
     }
 
     /// <summary>The sysfs directory of a block device, following symbolic links.</summary>
+    /// <remarks>For any other path, the directory does not exist.</remarks>
     public static string DirectoryOf(string path, string sysfs = "/sys")
     {
-        var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
-        return $"{sysfs}/class/block/{Path.GetFileName(target)}";
+        // Without udev, an entry of /dev/mapper is a device node instead of a link.
+        if (DeviceOpening.NumberOf(path) is { } number && Directory.Exists($"{sysfs}/dev/block/{number}"))
+        {
+            return $"{sysfs}/dev/block/{number}";
+        }
+        return $"{sysfs}/class/block/{(DeviceOpening.IsFile(path) ? "none" : Path.GetFileName(TargetOf(path)))}";
+    }
+
+    /// <summary>The directories of the devices that hold a device, or that it is built on.</summary>
+    /// <param name="direction"><c>holders</c> or <c>slaves</c>.</param>
+    public static List<string> Linked(string device, string direction, string sysfs = "/sys")
+    {
+        try
+        {
+            var names = Directory.GetFileSystemEntries($"{device}/{direction}").Select(Path.GetFileName).Order(StringComparer.Ordinal);
+            return [.. names.Select(name => $"{sysfs}/class/block/{name}")];
+        }
+        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Follows symbolic links. A path that does not exist is returned unchanged.</summary>
+    public static string TargetOf(string path)
+    {
+        try
+        {
+            return File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+        }
+        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException)
+        {
+            return path;
+        }
     }
 
     /// <returns>Null when there is no such file, or it cannot be read.</returns>
@@ -40,4 +73,8 @@ static class Sysfs
 
     /// <summary>The <c>/dev/mapper</c> path for a device's sysfs directory.</summary>
     public static string MapperPath(string device) => "/dev/mapper/" + Text($"{device}/dm/name");
+
+    /// <summary>The path of any block device, given its sysfs directory.</summary>
+    public static string DevicePath(string device) =>
+        Directory.Exists($"{device}/dm") ? MapperPath(device) : "/dev/" + Path.GetFileName(TargetOf(device));
 }

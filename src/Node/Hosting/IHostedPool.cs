@@ -24,6 +24,9 @@ interface IHostedPool : ITakeover
     /// <summary>The domain's multipath devices; null where paths are not monitored.</summary>
     IReadOnlyList<MultipathReply>? Multipaths => null;
 
+    /// <summary>The encryption of the domain's block devices; null where it is not monitored.</summary>
+    IReadOnlyList<EncryptionReply>? Encryption => null;
+
     /// <summary>Creates the pool that serves requests on the SPM. Called once per term.</summary>
     ILeadingPool PoolOf(ITerm term);
 

@@ -99,6 +99,7 @@ sealed class NodeService : INodeService
             JoinedSeconds = node.JoinedFor is { } joined ? Math.Round(joined.TotalSeconds, 1) : null,
             VacantSeconds = node.SpmRole?.VacantFor is { } vacant ? Math.Round(vacant.TotalSeconds, 1) : null,
             WhyNoSuccessor = silence?.WhyNoSuccessor,
+            Encryption = node.Volumes.Encryption,
         };
     }
 

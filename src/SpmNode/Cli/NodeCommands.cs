@@ -72,8 +72,9 @@ static class NodeCommands
                 ["watchdog", status.Watchdog],
                 .. status.DataPath is { } path ? [["guest disks", path.Describe()]] : Array.Empty<string[]>(),
                 .. (status.Multipath ?? []).Select(lun => new[] { "paths", $"{lun.Device}: "
-                    + $"{string.Join(", ", lun.Paths.Select(path => path.Usable ? path.Name : path.Name + " failed"))}; with no path left, "
+                    + $"{string.Join(", ", lun.Paths.Select(path => path.Describe()))}; with no path left, "
                     + $"I/O is queued {(lun.QueueSeconds is { } wait ? $"{wait:0} s" : "for an unknown time")}" }),
+                .. status.Encryption is [_, ..] luns ? [["encryption", EncryptionReply.Summarize(luns)]] : Array.Empty<string[]>(),
                 ["commits", $"{status.Commits}, containing {status.CommittedRequests} requests"],
                 .. Active(status, await naming),
                 .. domain is { Space.Takeover: not null, HasOpenTerm: false } && status.LeaderId is not null

@@ -60,6 +60,10 @@ sealed class BlockKind : IStorageKind
                 "spm: warning: without a watchdog (--watchdog-timeout 0) a hung host is not reset. When it resumes, a write that it had "
                 + "already queued can reach the LUN late.");
         }
+        foreach (var warning in (await LuksDevices.ReadAsync(device.DevicePaths)).Warnings(discards: false))
+        {
+            await Console.Error.WriteLineAsync($"spm: warning: {warning.Text}.");
+        }
         return await DomainDescription.DescribeAsync(await DomainView.ReadAsync(made, made.Group));
     }
 }

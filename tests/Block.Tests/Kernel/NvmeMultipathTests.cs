@@ -61,6 +61,22 @@ public sealed class NvmeMultipathTests : IMultipath, IDisposable
     }
 
     [Fact]
+    public void A_standby_path_is_named_because_the_kernel_queues_while_it_is_connected()
+    {
+        SetTimeouts(0, "0", "off");
+        SetTimeouts(1, "0", "off");
+        Assert.Null(QueueAdvice.ForStandby(Map!));
+
+        SetPath(1, "live", "inaccessible");
+        var paths = new WatchedDevice("/dev/nvme0n1", Map!, Map!.NvmeLimit!).Describe().Paths;
+        Assert.Equal(["nvme0", "nvme1 standby"], paths.Select(path => path.Describe()));
+        Assert.Matches(@"1 of 2 paths .* stand by \(nvme1\).*watchdog", QueueAdvice.ForStandby(Map));
+
+        SetPath(0, "connecting", "optimized");
+        Assert.Equal((0, true), (Map.Usable, Map.Queues));
+    }
+
+    [Fact]
     public void A_controller_that_has_only_other_namespaces_is_no_path()
     {
         Put("nvme0n1/device/nvme2/transport", "tcp");

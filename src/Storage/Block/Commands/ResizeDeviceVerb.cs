@@ -45,11 +45,15 @@ static class ResizeDeviceVerb
             foreach (var device in reply)
             {
                 Console.WriteLine(device.Bytes == device.BeforeBytes
-                    ? $"{device.Path} is {SizeText.Format(device.Bytes)}; the LUN has not grown"
+                    ? $"{device.Path} is {SizeText.Format(device.Bytes)}; {await WhyUnchangedAsync(device.Path)}"
                     : $"{device.Path} is {SizeText.Format(device.Bytes)}, "
                         + $"{SizeText.Format(device.Bytes - device.BeforeBytes)} more than before");
             }
         });
         return command;
     }
+
+    static async Task<string> WhyUnchangedAsync(string path) =>
+        await LuksDevices.LayerOfAsync(BackingDevice.Of(path).OpenedAs ?? path) is { NeedsResize: true } crypt
+            ? crypt.ResizeAdvice : "the LUN has not grown";
 }

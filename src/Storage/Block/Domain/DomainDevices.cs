@@ -12,7 +12,8 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed class DomainDevices(ILun lun, LvmUuid first, Func<VolumeGroup> latest)
 {
     public const string RescanAdvice =
-        "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME'; for NVMe, 'nvme ns-rescan')";
+        "Rescan the LUN there ('rescan-scsi-bus.sh -s', then 'multipathd resize map NAME'; for NVMe, 'nvme ns-rescan'; "
+        + "with LUKS, finally 'cryptsetup resize --key-file KEY NAME')";
 
     readonly ConcurrentDictionary<LvmUuid, bool> failing = [];
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Formats;
 using OvirtSpm.Leases.OnDisk;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 
 namespace OvirtSpm.Storage.Block.Domain;
 
@@ -116,6 +117,10 @@ class StorageDomain : IHostIds, IExtentSpace
             throw Refusal.Conflict(
                 $"{lun.Path} is not the first device of volume group '{found.Name}', which is {found.PhysicalVolumes[0].Uuid}, last seen " +
                 $"as '{found.PhysicalVolumes[0].DeviceHint}'. Specify that device.");
+        }
+        if (read.Group is null && await LuksHeader.ReadAsync(lun.Metadata) is not null)
+        {
+            throw Refusal.Conflict($"{LuksHeader.LockedAdvice(lun.Path)}.");
         }
         return read.Group ?? throw Refusal.Damaged(
             $"{lun.Path}: no volume group can be read. " +

@@ -1,6 +1,7 @@
 using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Storage.Block.Setup;
@@ -17,7 +18,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
     {
         try
         {
-            return new LunByWwid().PathOf(Path) is var device && File.Exists(device) ? null : $"{device} does not exist";
+            return WhyUnavailableAsync(new LunByWwid().PathOf(Path)).GetAwaiter().GetResult();
         }
         catch (Refusal absent)
         {
@@ -133,6 +134,15 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
             node.Log.Warn($"{device} is not visible on this host: volumes stored on it cannot be used here");
         }
         return (domain, parts => VolumeGroupParts.Create(parts, domain, () => OpenDomainAsync(readOnly: true)));
+    }
+
+    static async Task<string?> WhyUnavailableAsync(string device)
+    {
+        if (!File.Exists(device))
+        {
+            return await LuksDevices.WhyAbsentAsync(device) ?? $"{device} does not exist";
+        }
+        return await LuksDevices.IsLockedAsync(device) ? LuksHeader.LockedAdvice(device) : null;
     }
 
     ILun Open(bool readOnly = false) => LunAccess.OpenLun(Path, readOnly, address.SectorSize, devices: address.Devices);

@@ -3,6 +3,7 @@ using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.VolumeOps;
@@ -25,6 +26,8 @@ sealed class VolumeGroupHost(
     /// <summary>The multipath monitor; null if paths are not monitored.</summary>
     public PathWatch? Paths { get; init; }
 
+    public EncryptionWatch? Crypt { get; init; }
+
     public MetadataWatch? Metadata { get; init; }
 
     /// <summary>Powers other hosts off and on; null if fencing is not available.</summary>
@@ -36,6 +39,9 @@ sealed class VolumeGroupHost(
     public Func<string, DeviceViewRequest, Task<DeviceViewReply>>? AskHost { get; init; }
 
     public IReadOnlyList<MultipathReply>? Multipaths => Paths?.Current.Select(device => device.Describe()).ToList();
+
+    public IReadOnlyList<EncryptionReply>? Encryption => Crypt?.Current?.Describe();
+
     public GuestService Guests => guests;
 
     public PoolCounters Counters => counters;
@@ -66,6 +72,7 @@ sealed class VolumeGroupHost(
             Volumes = [$"{one.Volume}"],
         }),
         .. Paths?.Warnings ?? [],
+        .. Crypt?.Current?.Warnings(SpaceTags.Parse(domain.Latest.Tags).Discards) ?? [],
         .. Metadata?.Warnings ?? [],
         .. activator.Exporter.Mapped?.Warnings ?? [],
         .. TrimWarnings,

@@ -11,6 +11,7 @@ using OvirtSpm.Node.Kinds;
 using OvirtSpm.Node.Startup;
 using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Block.Activation;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.VolumeOps;
@@ -75,6 +76,7 @@ static class VolumeGroupParts
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
         var paths = new PathWatch(multipath, () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         domain.Devices.HasNoPath = paths.HasNoPath;
+        var crypt = new EncryptionWatch(() => LuksDevices.ReadAsync(domain.Lun.DevicePaths), ThisHost.BootClock);
         var renewals = new RenewalFile(node.Sockets, domain, identity.HostId, identity.BootId);
         var devices = new DeviceWatch(domain, openAgain, () => membership.Keeper?.LastRenewal) { Renewals = renewals };
         var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log)
@@ -86,12 +88,17 @@ static class VolumeGroupParts
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
-            Paths = paths, Power = power, Claims = new(fences.TryAsync) { CanFence = power.Covers },
+            Paths = paths, Crypt = crypt, Power = power, Claims = new(fences.TryAsync) { CanFence = power.Covers },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {
-            Space = space, Background = [new("path monitoring", paths.RunAsync), new("metadata archive", metadata.RunAsync)],
+            Space = space,
+            Background =
+            [
+                new("path monitoring", paths.RunAsync), new("encryption monitoring", crypt.RunAsync),
+                new("metadata archive", metadata.RunAsync),
+            ],
             WarmUpCommit = CommitWarmup.RunAsync, MustRestart = devices.Replaced,
             DataPath = dataPath.Describe(), Delegated = new DelegatedLun(domain, maps, () => membership.Generation, imager),
             Guard = () => GuardHolds(options, domain, activator, log),

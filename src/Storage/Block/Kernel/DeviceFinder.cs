@@ -36,7 +36,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         var identity = "";
         var problem = candidates.Count == 0 ? "specify its path with --device"
             : "none of the devices configured on this host carries its label";
-        foreach (var path in candidates.Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
+        foreach (var path in candidates.Select(Opened).Distinct().Where(path => Path.GetFullPath(path) != Path.GetFullPath(first)))
         {
             // A queued read would delay the other candidates, and the end of this process.
             if (HasNoPath(path))
@@ -68,6 +68,10 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         {
             used[Path.GetFullPath(found.Path)] = true;
         }
+        else if (await LuksDevices.IsLockedAsync(hint))
+        {
+            problem = "it is encrypted with LUKS, and is locked: open it with cryptsetup";
+        }
         return (found, problem);
     }
 
@@ -82,6 +86,7 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
     public ILun Open(string path)
     {
         var wanted = Path.GetFullPath(new LunByWwid().PathOf(path));
+        LuksDevices.RefuseOpened(wanted);
         if (!Paths().Any(one => Path.GetFullPath(one) == wanted) && new LunByWwid().NameOf(wanted) is null)
         {
             throw Refusal.Conflict(
@@ -102,13 +107,19 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
         return opened;
     }
 
-    public string SharedNameOf(string path) => new LunByWwid().NameOf(path) is null ? path : LvmFolder.NamesOf(path).Stable
+    /// <remarks>An encrypted device is named by its LUN, because each host may open that under another name.</remarks>
+    public string SharedNameOf(string path) => new LunByWwid().NameOf(path) is null ? path : LvmFolder.NamesOf(LunOf(path)).Stable
         .FirstOrDefault(name => WwidLinks.Any(link => name.StartsWith($"/dev/disk/by-id/{link}", StringComparison.Ordinal)), path);
 
     public bool IsSame(string typed, string path) => new LunByWwid().PathOf(typed) is var given
-        && (given == path || File.Exists(given) && File.Exists(path) && DeviceOpening.IdentityOf(given) == DeviceOpening.IdentityOf(path));
+        && (given == path || File.Exists(given) && File.Exists(path)
+            && DeviceOpening.IdentityOf(Opened(given)) == DeviceOpening.IdentityOf(Opened(path)));
 
     public bool HasNoPath(string path) => Multipath.Find(path) is { Usable: 0 };
+
+    static string Opened(string path) => BackingDevice.Of(path).OpenedAs ?? path;
+
+    static string LunOf(string path) => BackingDevice.Of(path) is { IsEncrypted: true } encrypted ? encrypted.LunPath : path;
 
     IEnumerable<string> Paths() => given.SelectMany(Expand);
 

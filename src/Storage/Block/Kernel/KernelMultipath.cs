@@ -16,11 +16,12 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
     {
         try
         {
-            if (NumberOf(path) is { } number && NvmeMultipath.Find($"/sys/dev/block/{number}") is { } nvme)
+            var lun = BackingDevice.Of(path).Lun;
+            if (Directory.Exists(lun) && NvmeMultipath.Find(lun) is { } nvme)
             {
                 return nvme;
             }
-            return WwidOf(path) is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
+            return WwidOf(path, lun) is { } wwid && mapper.Value?.StatusOf(Sysfs.Multipath + wwid) is { } state
                 ? MultipathMap.Parse(state.Name, wwid, state.Table, state.Status, NameOf)
                 : null;
         }
@@ -36,27 +37,14 @@ sealed class KernelMultipath(MultipathDaemon daemon) : IMultipath
         map.NvmeLimit is { } known ? Task.FromResult(known) : daemon.QueueLimitAsync(map.Name, stop);
 
     /// <summary>A new alias removes a map's path, while the node keeps the device open.</summary>
-    string? WwidOf(string path)
+    string? WwidOf(string path, string lun)
     {
         if (File.Exists(path))
         {
-            wwids[path] = NumberOf(path) is { } number ? Sysfs.MultipathWwid($"/sys/dev/block/{number}") : null;
+            wwids[path] = Sysfs.MultipathWwid(lun);
         }
         return wwids.GetValueOrDefault(path);
     }
 
-    static string? NumberOf(string path) =>
-        File.Exists(path) && DeviceOpening.IdentityOf(path).Split(' ') is ["device", var number] ? number : null;
-
-    static string NameOf(string number)
-    {
-        try
-        {
-            return Path.GetFileName(Directory.ResolveLinkTarget($"/sys/dev/block/{number}", returnFinalTarget: true)?.FullName ?? number);
-        }
-        catch (IOException)
-        {
-            return number;
-        }
-    }
+    static string NameOf(string number) => Path.GetFileName(Sysfs.TargetOf($"/sys/dev/block/{number}"));
 }

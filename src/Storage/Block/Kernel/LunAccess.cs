@@ -15,6 +15,11 @@ static class LunAccess
         DomainAddress.RefuseDirectory(path, "has no LUN, and this command needs one");
         var byWwid = new LunByWwid();
         var first = byWwid.PathOf(path);
+        LuksDevices.RefuseOpened(first);
+        if (!File.Exists(first) && LuksDevices.WhyAbsentAsync(first).GetAwaiter().GetResult() is { } locked)
+        {
+            throw Refusal.Conflict($"{locked}.");
+        }
         IReadOnlyList<string> others = [.. (devices ?? []).Concat(KnownDevices).Select(byWwid.PathOf)];
         var finder = new DeviceFinder(others, first, readOnly, sectorSize, ThisHost.BootClock);
         return new LunSet(Lun.Open(first, readOnly, sectorSize, minimumBytes), finder, ThisHost.BootClock);

@@ -8,7 +8,10 @@ sealed class LunByWwid(string sysfs = "/sys")
 {
     public const string Prefix = "wwid:";
 
-    /// <returns>The device's path, preferring the multipath device. An address without the prefix is returned unchanged.</returns>
+    /// <returns>
+    /// The device's path, preferring the multipath device, and a dm-crypt device above that. An address without the prefix is returned
+    /// unchanged.
+    /// </returns>
     /// <exception cref="Refusal">No device has the WWID, or several have it and no multipath device combines them.</exception>
     public string PathOf(string given)
     {
@@ -19,14 +22,14 @@ sealed class LunByWwid(string sysfs = "/sys")
         var wanted = Normal(given[Prefix.Length..]);
         if (MapOf(wanted) is { } map)
         {
-            return Sysfs.MapperPath(map);
+            return new BackingDevice(map, sysfs).OpenedAs ?? Sysfs.MapperPath(map);
         }
         var paths = new List<string>();
         foreach (var device in Sysfs.BlockDevices(sysfs))
         {
             if (OwnWwid(device) is { Length: > 0 } own && Normal(own) == wanted)
             {
-                paths.Add("/dev/" + Path.GetFileName(device));
+                paths.Add(new BackingDevice(device, sysfs).OpenedAs ?? "/dev/" + Path.GetFileName(device));
             }
         }
         return paths switch
@@ -44,20 +47,38 @@ sealed class LunByWwid(string sysfs = "/sys")
     /// <returns>A name that is also valid on other hosts with this LUN; null if the device has no usable WWID.</returns>
     public string? NameOf(string given)
     {
-        var device = given.StartsWith(Prefix, StringComparison.Ordinal)
-            ? MapOf(Normal(given[Prefix.Length..])) : Sysfs.DirectoryOf(Path.GetFullPath(given), sysfs);
-        if (device is null)
+        if (!given.StartsWith(Prefix, StringComparison.Ordinal))
         {
-            return given;
+            return NameOfDevice(Sysfs.DirectoryOf(Path.GetFullPath(given), sysfs));
         }
-        if (Sysfs.MultipathWwid(device) is { } joined)
+        var map = MapOf(Normal(given[Prefix.Length..]));
+        return map is null || new BackingDevice(map, sysfs).OpenedAs is not null ? given : NameOfDevice(map);
+    }
+
+    /// <param name="device">A device's sysfs directory.</param>
+    /// <returns>The multipath device of the LUN to which that device is a single path; null if there is none.</returns>
+    public string? MapBeside(string device) =>
+        OwnWwid(device) is { Length: > 0 } wwid && MapOf(Normal(wwid)) is { } map ? MapLinkOf(map) : null;
+
+    string? NameOfDevice(string device)
+    {
+        if (new BackingDevice(device, sysfs) is { IsEncrypted: true } encrypted)
+        {
+            return NameOfDevice(encrypted.Lun) is null ? null : MapLinkOf(device);
+        }
+        if (Sysfs.MultipathWwid(device) is not null)
         {
             // Name the multipath device itself. At boot, a single path appears first, and a lookup by WWID would select that path.
-            var link = $"/dev/disk/by-id/dm-uuid-{Sysfs.Multipath}{joined}";
-            return File.Exists(link) ? link : Sysfs.MapperPath(device);
+            return MapLinkOf(device);
         }
         // The WWID of an emulated disk may contain spaces, and need not be unique.
         return OwnWwid(device) is { Length: > 0 } wwid && !wwid.Any(char.IsWhiteSpace) ? Prefix + wwid : null;
+    }
+
+    static string MapLinkOf(string map)
+    {
+        var link = $"/dev/disk/by-id/dm-uuid-{Sysfs.Text($"{map}/dm/uuid")}";
+        return File.Exists(link) ? link : Sysfs.MapperPath(map);
     }
 
     string? MapOf(string wwid) =>

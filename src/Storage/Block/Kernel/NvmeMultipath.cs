@@ -36,7 +36,8 @@ static partial class NvmeMultipath
         var paths = pathDisks.Select(disk => Describe(disk, isServed)).ToList();
         var limit = LongestOf([.. pathDisks.Select(disk => LimitOf(Path.GetDirectoryName(disk)!))]);
         var wwid = Sysfs.Text($"{device}/wwid") ?? "";
-        return new MultipathMap(name, wwid, paths, Queues: limit is not QueueLimit.None)
+        // The kernel queues for as long as any controller is connected, even one that does not serve the namespace.
+        return new MultipathMap(name, wwid, paths, Queues: limit is not QueueLimit.None || !isServed && pathDisks.Exists(IsLive))
         {
             NvmeLimit = limit,
             IsRemovedInOutage = pathDisks.Exists(disk => SecondsIn($"{Path.GetDirectoryName(disk)}/ctrl_loss_tmo") is not null),
@@ -47,8 +48,9 @@ static partial class NvmeMultipath
     static LunPath Describe(string disk, bool isServed)
     {
         var controller = Path.GetFileName(Path.GetDirectoryName(disk)!);
-        var isUsable = isServed && IsLive(disk) && Sysfs.Text($"{disk}/ana_state") != "persistent-loss";
-        return new LunPath(controller, controller, isUsable, Failures: 0);
+        var access = Sysfs.Text($"{disk}/ana_state");
+        var isUsable = isServed && IsLive(disk) && access != "persistent-loss";
+        return new LunPath(controller, controller, isUsable, Failures: 0) { IsStandby = IsLive(disk) && access == "inaccessible" };
     }
 
     static bool IsLive(string disk) => Sysfs.Text($"{Path.GetDirectoryName(disk)}/state") == "live";

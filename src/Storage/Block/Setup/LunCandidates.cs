@@ -1,18 +1,25 @@
 using OvirtSpm.Linux;
 using OvirtSpm.LvmMetadata;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
 /// <param name="Holds">A description of the LUN's contents; null if it is empty.</param>
-sealed record LunCandidate(string Path, long SizeBytes, string? Holds);
+sealed record LunCandidate(string Path, long SizeBytes, string? Holds)
+{
+    public const string Unrecognized = "unrecognized data", Locked = "encrypted with LUKS and locked";
+
+    /// <summary>Null unless the device is encrypted.</summary>
+    public CryptLayer? Crypt { get; init; }
+}
 
 /// <summary>Finds this host's LUNs that could be shared with other hosts. Writes nothing.</summary>
 /// <param name="sysfs">The root of sysfs; tests pass another directory.</param>
 sealed class LunCandidates(string sysfs = "/sys")
 {
     /// <summary>How much of each end of a LUN is checked for data.</summary>
-    const int ProbeBytes = 1 << 20;
+    public const int ProbeBytes = 1 << 20;
 
     /// <summary>Components of the sysfs path that identify an iSCSI, Fibre Channel, SAS or NVMe-over-fabrics disk.</summary>
     static readonly string[] shared = ["/session", "/rport-", "/end_device-", "/nvme-fabrics/"];
@@ -48,21 +55,42 @@ sealed class LunCandidates(string sysfs = "/sys")
     {
         using var lun = LunAccess.OpenLun(path, readOnly: true, sectorSize);
         DeviceOpening.RefuseUsed(lun.Path);
-        var signatures = await DeviceProbe.ProbeAsync(lun.Metadata);
-        return new LunCandidate(path, lun.SizeBytes,
-            signatures.Count > 0 ? string.Join(", ", signatures) : await IsBlankAsync(lun.Metadata) ? null : "unrecognized data");
+        var crypt = await LuksDevices.LayerOfAsync(lun.Path);
+        return new LunCandidate(path, lun.SizeBytes, await ContentOfAsync(lun.Metadata, crypt)) { Crypt = crypt };
+    }
+
+    static async Task<string?> ContentOfAsync(IPvArea device, CryptLayer? crypt)
+    {
+        if (await LuksHeader.ReadAsync(device) is not null)
+        {
+            return LunCandidate.Locked;
+        }
+        if (await DeviceProbe.ProbeAsync(device) is [_, ..] signatures)
+        {
+            return string.Join(", ", signatures);
+        }
+        using var below = crypt?.DataOffsetBytes is null ? null : Lun.Open(crypt.Lun, readOnly: true);
+        return await IsBlankAsync(device, below?.Metadata, crypt?.DataOffsetBytes ?? 0) ? null : LunCandidate.Unrecognized;
     }
 
     /// <summary>
     /// Checks for zeros, because some data has no known signature: a raw database, an encrypted disk, a foreign file system.
     /// </summary>
-    static async Task<bool> IsBlankAsync(IPvArea lun)
+    /// <param name="below">
+    /// The LUN below an encrypted device. A sector that was never written has zeros there, and dm-crypt decrypts them to noise.
+    /// </param>
+    /// <param name="shiftBytes">Where the device starts on that LUN.</param>
+    internal static async Task<bool> IsBlankAsync(IPvArea device, IPvArea? below, long shiftBytes)
     {
-        var part = new byte[Math.Min(ProbeBytes, lun.SizeBytes / lun.SectorSize * lun.SectorSize)];
-        foreach (var offset in (long[])[0, lun.SizeBytes / lun.SectorSize * lun.SectorSize - part.Length])
+        var (sector, sizeBytes) = (device.SectorSize, device.SizeBytes / device.SectorSize * device.SectorSize);
+        var part = new byte[Math.Min(ProbeBytes, sizeBytes)];
+        var stored = new byte[part.Length];
+        foreach (var offset in (long[])[0, sizeBytes - part.Length])
         {
-            await lun.ReadAsync(offset, part);
-            if (part.AsSpan().ContainsAnyExcept((byte)0))
+            await device.ReadAsync(offset, part);
+            part.CopyTo(stored, 0);
+            await (below?.ReadAsync(shiftBytes + offset, stored) ?? ValueTask.CompletedTask);
+            if (part.Chunk(sector).Zip(stored.Chunk(sector)).Any(pair => HasData(pair.First) && HasData(pair.Second)))
             {
                 return false;
             }
@@ -70,11 +98,18 @@ sealed class LunCandidates(string sysfs = "/sys")
         return true;
     }
 
+    static bool HasData(byte[] sector) => sector.AsSpan().ContainsAnyExcept((byte)0);
+
     internal IEnumerable<string> Paths()
     {
         foreach (var device in Sysfs.BlockDevices(sysfs))
         {
-            if (Sysfs.MultipathWwid(device) is not null)
+            var isMap = Sysfs.MultipathWwid(device) is not null;
+            if (new BackingDevice(device, sysfs).OpenedAs is { } opened && (isMap || IsShared(device)))
+            {
+                yield return opened;
+            }
+            else if (isMap)
             {
                 yield return Sysfs.MapperPath(device);
             }

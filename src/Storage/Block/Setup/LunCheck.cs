@@ -6,7 +6,7 @@ using static OvirtSpm.Contracts.Finding;
 
 namespace OvirtSpm.Storage.Block.Setup;
 
-/// <summary>What <c>spm doctor</c> checks of a LUN: its devices, their paths and alignment, and this host's lvm2.</summary>
+/// <summary>What <c>spm doctor</c> checks of a LUN: its devices, their paths, encryption and alignment, and this host's lvm2.</summary>
 static class LunCheck
 {
     public static async Task<IReadOnlyList<Finding>> RunAsync(ILun lun, int? sectorSize)
@@ -20,6 +20,7 @@ static class LunCheck
             .. missing.Select(device => Wrong("LUN",
                 $"the domain's {device} is not visible on this host. Connect it, or specify it with --device")),
             .. paths.SelectMany(findings => findings),
+            .. await EncryptionAsync(domain),
             .. lun.DevicePaths.Where(DeviceOpening.IsBlockDevice).Select(Alignment).OfType<Finding>(),
             await LvmAsync([.. lun.DevicePaths], sectorSize),
         ];
@@ -44,7 +45,23 @@ static class LunCheck
         {
             findings.Add(Wrong("paths", advice));
         }
+        if (QueueAdvice.ForStandby(map) is { } standby)
+        {
+            findings.Add(Note("paths", standby));
+        }
         return findings is [] ? [Fine("paths", $"{path} has {map.Paths.Count} paths")] : findings;
+    }
+
+    static async Task<List<Finding>> EncryptionAsync(PoolDomain domain)
+    {
+        const string Place = "encryption";
+        var encryption = await LuksDevices.ReadAsync(domain.Lun.DevicePaths);
+        var warnings = encryption.Warnings(SpaceTags.Parse(domain.Group.Tags).Discards);
+        return encryption.Devices is [] ? [] :
+        [
+            Fine(Place, EncryptionReply.Summarize(encryption.Describe())),
+            .. warnings.Select(warning => warning.Level == WarningReply.Note ? Note(Place, warning.Text) : Wrong(Place, warning.Text)),
+        ];
     }
 
     /// <returns>Null if the device is aligned, or the kernel does not report its alignment.</returns>

@@ -1,5 +1,6 @@
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Kinds;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;
@@ -16,15 +17,43 @@ static class LunPreparation
             return await PlanAsync(given!, [.. open.DevicePaths], sectorSize, []);
         }
         var lun = given is not null ? await LunCandidates.InspectAsync(given, sectorSize) : await new LunCandidates().ChooseAsync();
-        return lun.Holds is not { } there
-            ? await PlanAsync(lun.Path, [lun.Path], sectorSize, [["LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, empty"]])
-            : throw Refusal.Conflict($"{lun.Path} is not empty: {there}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
-                + $"{Shell.Word(lun.Path)}' or 'spm domain attach' without --create adds this host to it. To overwrite its content, run "
-                + "'spm domain create --wipe' first.");
+        if (lun.Holds is not null)
+        {
+            throw Refusal.Conflict(WhyNotEmpty(lun));
+        }
+        return await PlanAsync(lun.Path, [lun.Path], sectorSize, [["LUN", $"{lun.Path}, {SizeText.Format(lun.SizeBytes)}, empty"]]);
+    }
+
+    static string WhyNotEmpty(LunCandidate lun) => lun switch
+    {
+        { Holds: LunCandidate.Locked } => $"{LuksHeader.LockedAdvice(lun.Path)}. Nothing was done.",
+        { Holds: LunCandidate.Unrecognized, Crypt: not null } =>
+            $"{lun.Path} may not be empty. It is encrypted, so whatever its LUN held before it was formatted reads as noise, which "
+            + "cannot be told from data. Nothing was done. If it holds nothing that you need, zero both of its ends with "
+            + $"'blkdiscard --zeroout --length {LunCandidates.ProbeBytes} {Shell.Word(lun.Path)}' and "
+            + $"'blkdiscard --zeroout --offset {lun.SizeBytes - LunCandidates.ProbeBytes} {Shell.Word(lun.Path)}', and try again.",
+        _ => $"{lun.Path} is not empty: {lun.Holds}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
+            + $"{Shell.Word(lun.Path)}' or 'spm domain attach' without --create adds this host to it. To overwrite its content, run "
+            + "'spm domain create --wipe' first.",
+    };
+
+    static async Task<string[][]> EncryptionRowsAsync(IEnumerable<string> devices)
+    {
+        var encryption = await LuksDevices.ReadAsync(devices);
+        if (encryption.Devices.All(device => device.Crypt is null))
+        {
+            return [];
+        }
+        return
+        [
+            ["encryption", $"{EncryptionReply.Summarize(encryption.Describe())}; space that was never written reads as noise"],
+            .. encryption.Warnings(discards: false).Select(warning => (string[])["warning", warning.Text]),
+        ];
     }
 
     static async Task<HostPreparation> PlanAsync(string lun, string[] luns, int? sectorSize, string[][] rows)
     {
+        rows = [.. rows, .. await EncryptionRowsAsync(luns.Select(LunAccess.PathOf))];
         var plain = new HostPreparation(LunAccess.StableNameOf(lun), NeedsWatchdog: true) { Plan = rows };
         // lvm2 cannot activate what is in a file.
         var devices = luns.Select(LunAccess.PathOf).Where(DeviceOpening.IsBlockDevice).ToArray();

@@ -1,3 +1,4 @@
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Spm.Devices;
 
 namespace OvirtSpm.Storage.Block.Spm;
@@ -35,6 +36,11 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
             DeviceHint = lun.Path,
             Wipe = options.Wipe,
         }, clock.GetUtcNow(), host);
+        if (born is FormatOutcome.NotEmpty && await LuksHeader.ReadAsync(lun.Metadata) is not null)
+        {
+            throw Refusal.Conflict($"{LuksHeader.LockedAdvice(lun.Path)}. The LUN is not empty, so nothing was written. "
+                + "--wipe would destroy its keys and all of its data, even while other hosts use it.");
+        }
         if (born is not FormatOutcome.Created)
         {
             throw NotCreated(born);

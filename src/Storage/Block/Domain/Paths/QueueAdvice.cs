@@ -28,6 +28,16 @@ static class QueueAdvice
         _ => null,
     };
 
+    /// <returns>Null unless a path stands by.</returns>
+    public static string? ForStandby(MultipathMap map)
+    {
+        var standby = map.Paths.Where(path => path.IsStandby).Select(path => path.Name).ToList();
+        return standby is [] ? null
+            : $"{standby.Count} of {map.Paths.Count} paths to {map.Name} only stand by ({string.Join(", ", standby)}). If the others fail "
+            + "and the array does not fail over, I/O is queued beyond fast_io_fail_tmo, and only the watchdog keeps a write from "
+            + "outlasting the lease. Connect at least two paths to the controller that serves the namespace";
+    }
+
     static string Remedy(MultipathMap map, LeaseTiming timing)
     {
         var seconds = (int)timing.Expiry.TotalSeconds;

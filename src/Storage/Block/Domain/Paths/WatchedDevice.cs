@@ -4,7 +4,8 @@ namespace OvirtSpm.Storage.Block.Domain.Paths;
 sealed record WatchedDevice(string Device, MultipathMap Map, QueueLimit Limit)
 {
     public MultipathReply Describe() => new(
-        Device, Map.Name, Map.Wwid, [.. Map.Paths.Select(path => new PathReply(path.Name, path.Number, path.IsUsable, path.Failures))],
+        Device, Map.Name, Map.Wwid,
+        [.. Map.Paths.Select(path => new PathReply(path.Name, path.Number, path.IsUsable, path.Failures) { Standby = path.IsStandby })],
         Limit switch
         {
             QueueLimit.For { Time.TotalSeconds: var seconds } => seconds,
@@ -32,6 +33,10 @@ sealed record WatchedDevice(string Device, MultipathMap Map, QueueLimit Limit)
         if (QueueAdvice.For(Map, Limit, timing) is { } advice)
         {
             yield return new WarningReply(WarningReply.Note, advice);
+        }
+        if (QueueAdvice.ForStandby(Map) is { } standby)
+        {
+            yield return new WarningReply(WarningReply.Note, standby);
         }
     }
 }

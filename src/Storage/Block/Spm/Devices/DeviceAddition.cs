@@ -1,5 +1,6 @@
 using OvirtSpm.Formats;
 using OvirtSpm.LvmMetadata.OnDisk;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 
 namespace OvirtSpm.Storage.Block.Spm.Devices;
 
@@ -35,6 +36,10 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         var (made, problem) = await NewPhysicalVolume.PrepareAsync(
             device.Metadata, group.Uuid, LvmUuid.FromRandomBytes(RandomIdentity.Bytes(choice, LvmUuid.Length)), group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes,
             wipe: false);
+        if (made is null && await LuksHeader.ReadAsync(device.Metadata) is not null)
+        {
+            throw Refusal.Conflict($"{LuksHeader.LockedAdvice(device.Path)}. Nothing was written.");
+        }
         if (made is null)
         {
             throw Refusal.Conflict(
