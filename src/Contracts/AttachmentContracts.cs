@@ -37,7 +37,11 @@ public sealed record AttachmentReply(
 /// <summary>One call of libvirt's qemu hook.</summary>
 /// <param name="Operation"><c>migrate</c>, <c>restore</c>, <c>prepare</c> or <c>release</c>; others are ignored.</param>
 /// <param name="Xml">The XML of the libvirt domain.</param>
-public sealed record LibvirtHookRequest(string Operation, string Xml);
+public sealed record LibvirtHookRequest(string Operation, string Xml)
+{
+    /// <summary>True if libvirt starts the domain because its host has booted, and otherwise null.</summary>
+    public bool? IsAutostart { get; init; }
+}
 
 /// <param name="Directory">The directory on this host that contains the permanent paths of the disks.</param>
 /// <param name="Disks">For <c>restore</c>: disk elements that replace those with the same target in the saved XML.</param>

@@ -16,6 +16,9 @@ public sealed record DefinitionReply(
     /// <summary>Whether libvirt starts it at the boot of <see cref="Host"/>. Null if that is unknown.</summary>
     public bool? Autostart { get; init; }
 
+    /// <summary>True if the SPM restarts it after a failure of its host, and otherwise null.</summary>
+    public bool? Restart { get; init; }
+
     /// <summary>What the user should know about the request's result.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 
@@ -25,7 +28,8 @@ public sealed record DefinitionReply(
 
 /// <summary>Stores a guest in the domain of its first disk, or updates its definition.</summary>
 /// <param name="Xml">The definition; by default, that of libvirt on the node's host.</param>
-public sealed record RegisterGuestRequest(string? Xml = null);
+/// <param name="Restart">Sets or removes the mark for restarts; by default, it stays.</param>
+public sealed record RegisterGuestRequest(string? Xml = null, bool? Restart = null);
 
 /// <summary>Creates or deletes a guest volume. Only nodes send this request.</summary>
 /// <param name="Name">The guest's name; null deletes the volume.</param>
@@ -103,6 +107,18 @@ public enum DefinitionAction
 
     /// <summary>Compares top volumes with the guest's last run here. It returns this host's name, unless there was no such run.</summary>
     RanLast,
+
+    /// <summary>Fails if a restart or an autostart must not attach the guest's disks.</summary>
+    CheckStart,
+
+    /// <summary>Forgets the attempts to restart the guest.</summary>
+    ResetAttempts,
+
+    /// <summary>Lists the other hosts that have the XML's disks in this domain, after an attempt to fence one if that is ordered.</summary>
+    Holders,
+
+    /// <summary>Lists the hosts that renew their host ids in this domain.</summary>
+    Renewing,
 }
 
 /// <summary>A request about a registered guest from the hook, a command or another domain's node on the same host.</summary>
@@ -119,6 +135,12 @@ public sealed record DefinitionStep(
 
     /// <summary>For <see cref="DefinitionAction.Sources"/>: the XML of many guests, in place of <see cref="Xml"/>.</summary>
     public IReadOnlyList<string>? Definitions { get; init; }
+
+    /// <inheritdoc cref="RegisterGuestRequest.Restart"/>
+    public bool? Restart { get; init; }
+
+    /// <summary>For <see cref="DefinitionAction.Holders"/>.</summary>
+    public FenceOrder? Fence { get; init; }
 }
 
 /// <param name="Index">The guest's position in <see cref="DefinitionStep.Definitions"/>.</param>
@@ -140,6 +162,8 @@ public sealed record DefinitionStepReply(
 
     /// <summary>The volumes are as the guest's last run on this host has left them.</summary>
     public bool? RanLast { get; init; }
+
+    public IReadOnlyList<DiskHolder>? Holders { get; init; }
 }
 
 /// <param name="Host">The host that runs the guest, or ran it last.</param>

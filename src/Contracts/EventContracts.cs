@@ -56,12 +56,13 @@ public static class EventKind
         Led = "led", TookOver = "took-over-from", SteppedDown = "stepped-down", ExtendRefused = "extend-refused", ExtendWaited = "extend-waited",
         Paused = "paused", Resumed = "resumed", Operator = "operator", TaskEnded = "task-ended", ForeignWrite = "foreign-write", StaleWrite = "stale-write",
         SpaceLevel = "space-level", HostLost = "host-lost", HostBack = "host-back", Refused = "refused",
-        HostFenced = "host-fenced", FenceFailed = "fence-failed", BackupFailed = "backup-failed", Health = "health";
+        HostFenced = "host-fenced", FenceFailed = "fence-failed", BackupFailed = "backup-failed", Health = "health",
+        GuestRestarted = "guest-restarted", RestartFailed = "restart-failed";
 
     public static readonly IReadOnlyList<string> All =
     [
         Led, TookOver, SteppedDown, ExtendRefused, ExtendWaited, Paused, Resumed, Operator, TaskEnded, ForeignWrite, StaleWrite, SpaceLevel, HostLost, HostBack, Refused,
-        HostFenced, FenceFailed, BackupFailed, Health,
+        HostFenced, FenceFailed, BackupFailed, Health, GuestRestarted, RestartFailed,
     ];
 }
 

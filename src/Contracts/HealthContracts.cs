@@ -66,6 +66,7 @@ public static class ProblemCode
         Restarting = "restarting", Maintenance = "maintenance", Unreachable = "unreachable", FencingFailed = "fencing-failed",
         Watchdog = "watchdog", LateWrite = "late-write", Clock = "clock", Versions = "versions",
         GuestPaused = "guest-paused", ExtendRefused = "extend-refused", GuestUnstartable = "guest-unstartable", Guest = "guest",
+        GuestInterrupted = "guest-interrupted", RestartUnready = "restart-unready",
         Space = "space", SpaceForecast = "space-forecast", MetadataSize = "metadata-size", PathFailed = "path-failed", Storage = "storage",
         Volumes = "volumes", BackupFailed = "backup-failed", BackupOverdue = "backup-overdue", BackupMissing = "backup-missing",
         StorageReverted = "storage-reverted", TaskStuck = "task-stuck", Node = "node", Unchecked = "unchecked";

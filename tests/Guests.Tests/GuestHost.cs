@@ -10,6 +10,7 @@ using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Node.Hosting;
@@ -31,6 +32,11 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     readonly List<Action> onKill = [];
     readonly List<long> unreadable = [];
     (HostNode Node, NodeService Service)? running;
+    Guid? laterBoot;
+
+    public Guid Boot => laterBoot ?? machine;
+
+    public string Name => $"host{id}";
 
     public string Address => $"http://host{id}";
 
@@ -56,6 +62,25 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
         && node.Leader.Route() is not LeaderRoute.None && unreadable is [];
 
+    /// <summary>Takes effect when the node starts.</summary>
+    public bool ReceivesGuests { get; set; }
+
+    public long MemoryBytes { get; set; } = 64L << 30;
+
+    public bool HasPower { get; private set; } = true;
+
+    /// <summary>The machine's network is down.</summary>
+    public bool IsCutOff { get; set; }
+
+    /// <summary>Every request to the LUN fails.</summary>
+    public bool HasLostStorage { get; set; }
+
+    public bool Answers => HasPower && !IsCutOff;
+
+    public bool IsStopped { get; private set; }
+
+    public NodeService? Service => running?.Service;
+
     public string SavedFolder => $"{directory}/saved";
 
     public string SocketOf(string volume) => Path.Combine(directory, $"{volume}.sock");
@@ -64,19 +89,38 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public void Start()
     {
-        Process = new SimProcess(world.Scheduler);
+        (Process, IsStopped) = (new SimProcess(world.Scheduler), false);
         // An async void lambda, so that the scheduler rethrows what ends the node.
         Process.Post(async () => await RunAsync(new SimClock(world.Scheduler, Process, TimeSpan.FromHours(id), partsPerMillion: 0)));
     }
 
     public void KillNode()
     {
+        StopNode();
+        world.After(500, Start);
+    }
+
+    /// <summary>Kills the node, and does not start it again.</summary>
+    public void StopNode()
+    {
         Process.Kill();
-        running = null;
+        (running, IsStopped) = (null, true);
         exports.Clear();
         onKill.ForEach(act => act());
         onKill.Clear();
-        world.After(500, Start);
+    }
+
+    public void PowerOff()
+    {
+        StopNode();
+        HasPower = false;
+        Libvirt.Reset();
+    }
+
+    public void PowerOn()
+    {
+        (HasPower, laterBoot) = (true, RandomIdentity.Guid(world.Choice));
+        Start();
     }
 
     /// <summary>The next node cannot read the volumes' leases for a while, and so postpones those that are writable.</summary>
@@ -130,6 +174,11 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         step is PeerStep.Expect or PeerStep.Claim or PeerStep.GiveWay
             ? node.Attachments!.AnswerAsync(step) : node.GuestTasks!.AnswerAsync(step));
 
+    public Task<RestartRoomReply> RestartRoomAsync() => ReceiveAsync("RestartRoom", node => node.RestartTarget!.RestartRoomAsync());
+
+    public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
+        ReceiveAsync("Restart", node => node.RestartTarget!.RestartAsync(guest, request));
+
     public Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
         ReceiveAsync(request.GetType().Name, node => node.AskAsync(request));
 
@@ -150,7 +199,12 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     {
         // Outside a node, the awaits below would continue on another thread.
         Assert.IsType<SimProcess>(SynchronizationContext.Current);
+        var isSplit = world.Hosts.Any(host => host.IsCutOff);
         await world.StepAsync($"host {id} receives {request}");
+        if (isSplit)
+        {
+            throw new Refusal(RefusalCode.Unavailable, $"no answer from {Address}.") { TransportError = "no route" };
+        }
         return await CallAsync(async node =>
         {
             var reply = await answer(node);
@@ -164,7 +218,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var meter = new Meter("test");
         meter.Dispose();
         var log = new LineLog((_, line) => world.Trace($"host {id}: {line}"));
-        var identity = new HostIdentity(id, $"host{id}", "/state", machine, machine, Address, "test");
+        var identity = new HostIdentity(id, Name, "/state", machine, Boot, Address, "test");
         var node = world.DomainDirectory is null
             ? await CreateOnLunAsync(identity, clock, meter, log)
             : DirectoryHost.Create(world, await world.OpenDirectoryAsync(), identity, clock, meter, log);
@@ -174,7 +228,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         running = (node, service);
         await await Task.WhenAny(
             service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
-            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default));
+            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default),
+            service.GuestOperations.Libvirt.Definitions.Restarts.RunAsync(default));
     }
 
     async Task<HostNode> CreateOnLunAsync(HostIdentity identity, TimeProvider clock, Meter meter, LineLog log)
@@ -183,10 +238,10 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         lun.BeforeWrite = (lane, offset) =>
         {
             world.Requests++;
-            world.FailWrite(offset);
+            world.FailWrite(HasLostStorage ? throw new IOException("no path") : offset);
             return lane == "data" ? Task.CompletedTask : world.StepAsync($"host {id} writes at {offset}");
         };
-        lun.BeforeRead = offset => world.Requests += unreadable.Contains(offset) ? throw new IOException("no path") : 1;
+        lun.BeforeRead = offset => world.Requests += HasLostStorage || unreadable.Contains(offset) ? throw new IOException("no path") : 1;
         onKill.Add(lun.UnlockAll);
         var domain = await PoolDomain.OpenAsync(lun);
         var membership = new Membership(domain, identity, domain.Timing, clock, world.Choice);
@@ -196,17 +251,19 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var guests = new GuestService(
             _ => Qemu!, path => active.FindBySocket(path) is { ReadOnly: false } found ? new VolumeKey(domain.Uuid, found.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, active), GrowthPolicy.Default, clock, new MonitorInstruments(meter),
-            log) { Store = new WatchedGuestsFile(directory, machine), Libvirt = new SilentLibvirt() };
+            log) { Store = new WatchedGuestsFile(directory, Boot), Libvirt = new SilentLibvirt() };
         var exporter = new VolumeExporter(
             domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
             new ExportMetrics(meter), log);
+        var fences = new FenceRequests(domain, membership, leader.Route, (url, request) => PeerAt(url).AskAsync(request), clock, log);
         var volumes = new VolumeGroupHost(
             domain, membership, maps, new VolumeActivator(domain, membership, maps, active, exporter, clock, log), guests, growth,
             new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log)
         {
-            AskHost = (url, request) => PeerAt(url).AskAsync(request),
+            AskHost = (url, request) => PeerAt(url).AskAsync(request), Power = world.Power,
+            Claims = world.Power is null ? DiskClaims.WithoutFencing : new(fences.TryAsync) { CanFence = world.Power.Covers },
         };
-        return new HostNode(membership, leader, volumes, guests, clock, log);
+        return new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
     }
 
     /// <summary>Replaces <see cref="ManagedDisks.RunAsync"/>, which starts the same jobs on the thread pool.</summary>
@@ -245,7 +302,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             world.Trace($"host {id}: {ended.Kind} {ended.State} {ended.Error}");
             Assert.NotEqual(Defects.Reason, ended.Reason);
         }));
-        Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, machine, node.Log));
+        Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, Boot, node.Log));
         var disks = new ManagedDisks(Attachments);
         var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
         var saved = new SavedGuests(live, SavedFolder);
@@ -253,8 +310,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         {
             Query = (_, step, _) => Task.FromResult(OtherDomain!(step)),
         };
+        var restarts = new RestartHost(ReceivesGuests, () => MemoryBytes, url => Task.FromResult(PeerAt(url).Answers));
         var libvirt = new LibvirtGuests(
-            Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder));
+            Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder, restarts));
         return new GuestOperations(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(Attachments, libvirt, () => false));

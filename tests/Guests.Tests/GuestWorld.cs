@@ -53,15 +53,22 @@ sealed class GuestWorld : IDisposable
     /// <summary>Receives the offset of each write to the LUN, and may throw.</summary>
     public Action<long> FailWrite { get; set; } = _ => { };
 
+    /// <summary>The hosts' power switch; null for a pool without fencing. It takes effect when a node starts.</summary>
+    public ScriptedPower? Power { get; set; }
+
+    public RecordedEvents Events { get; } = new();
+
     public bool HasCrashed { get; private set; }
 
     /// <summary>The number of guest writes that were acknowledged. Each has a sector of its own.</summary>
     public int Written { get; set; }
 
     /// <summary>A pool with one disk.</summary>
-    public static GuestWorld Started(ulong seed = 1)
+    /// <param name="prepare">Runs before the nodes start.</param>
+    public static GuestWorld Started(ulong seed = 1, Action<GuestWorld>? prepare = null)
     {
         var world = new GuestWorld(seed);
+        prepare?.Invoke(world);
         world.Start();
         return world;
     }
@@ -118,6 +125,8 @@ sealed class GuestWorld : IDisposable
     }
 
     public void CrashAt(int step, Action kill) => (stepsToCrash, crash) = (step, kill);
+
+    public string LastSteps => string.Join('\n', trace.TakeLast(40));
 
     public void CancelCrash() => crash = null;
 

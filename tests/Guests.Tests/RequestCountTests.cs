@@ -82,6 +82,7 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         Dictionary<string, int> counts = [];
         Count("an idle minute", () => site.Wait(PeriodSeconds));
         Count("a start", () => site.Start(other));
+        Count("an idle minute with a marked guest that runs", () => site.Wait(PeriodSeconds));
         Count("a backup's questions", () =>
         {
             Assert.Equal(guestCount, site.Step(other, DefinitionAction.Users).Users!.Count);
@@ -140,7 +141,7 @@ public sealed class RequestCountTests(ITestOutputHelper output)
             xml = xml.Replace(">vm<", $">vm{number}<").Replace(GuestSite.Uuid, $"{new Guid(number, 0x777, 0x4000, new byte[8])}");
         }
         var local = site.Render(site.World.Source, DomainXml.Parse(xml));
-        site.Step(site.World.Source, new(DefinitionAction.Register, local.Name, $"{local.Root}"));
+        site.Step(site.World.Source, new(DefinitionAction.Register, local.Name, $"{local.Root}") { Restart = true });
     }
 
     static IReadOnlyList<DefinitionReply> List(GuestSite site, GuestHost host) =>

@@ -69,6 +69,12 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         Run(Find($"{guest}"));
     }
 
+    public Task DestroyAsync(Guid guest)
+    {
+        Exit();
+        return Task.CompletedTask;
+    }
+
     public Task EnableAutostartAsync(Guid guest)
     {
         Write($"{root}/etc/libvirt/qemu/autostart/{Find($"{guest}").Name}.xml", "");
@@ -150,6 +156,13 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     {
         Running = null;
         Directory.Delete($"{root}/run/libvirt/qemu", recursive: true);
+    }
+
+    /// <summary>A power cut ends the running domain, and empties <c>/run</c>.</summary>
+    public void Reset()
+    {
+        Running = null;
+        Directory.CreateDirectory($"{root}/run").Delete(recursive: true);
     }
 
     public static void Write(string file, string text)

@@ -1,7 +1,9 @@
+using OvirtSpm.Api.Http;
+
 namespace OvirtSpm.Api.Client;
 
-/// <summary>Port: another host's node, as live tasks and migrations use it.</summary>
-interface IPeerNode : IStoragePool
+/// <summary>Port: another host's node, as live tasks, migrations and restarts use it.</summary>
+interface IPeerNode : IStoragePool, IRestartTarget
 {
     string Address { get; }
 

@@ -18,13 +18,19 @@ sealed partial class NodeClient
 
     /// <summary>Stores a guest's definition, NVRAM and TPM state in the pool. The call is idempotent.</summary>
     /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>
-    public Task<DefinitionReply> RegisterGuestAsync(string guest, string? xml = null) =>
-        SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml));
+    /// <param name="restart">Sets or removes the mark for restarts; null keeps it.</param>
+    public Task<DefinitionReply> RegisterGuestAsync(string guest, string? xml = null, bool? restart = null) =>
+        SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml, restart));
 
     public Task<DefinitionReply> UnregisterGuestAsync(string guest, bool force) =>
         SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest) + (force ? "?force=true" : ""));
 
     public Task<DefinitionReply> StartGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/start");
+
+    public Task<RestartRoomReply> RestartRoomAsync() => SendAsync<RestartRoomReply>(HttpMethod.Get, "v1/restart-room");
+
+    public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
+        SendAsync<RestartReply>(HttpMethod.Post, $"{Definition(guest)}/restart", request, once: true);
 
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) =>
         SendAsync<DefinitionStepReply>(HttpMethod.Put, "v1/definition-steps", step, once: true);

@@ -11,9 +11,11 @@ static class NodeProblems
     static readonly Dictionary<string, (string Title, string Command)> kinds = new()
     {
         [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
+        [ProblemCode.GuestInterrupted] = ("a guest is interrupted", "spm guest list --all"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
         [ProblemCode.GuestUnstartable] = ("a guest could not start on every host", "spm guest list --all"),
+        [ProblemCode.RestartUnready] = ("marked guests could not be restarted", "spm guest list --all"),
         [ProblemCode.Guest] = ("a guest needs attention", "spm guest list --on HOST"),
         [ProblemCode.Space] = ("space is running low", "spm disk list"),
         [ProblemCode.MetadataSize] = ("the metadata is filling up", "spm disk list"),
@@ -49,6 +51,11 @@ static class NodeProblems
         {
             return true;
         }
+        if (warning.Code == ProblemCode.GuestInterrupted)
+        {
+            // The SPM notices a start only at its next survey.
+            return pool.Reports.Exists(one => one.Guests.Any(guest => guest.Name == warning.Guest && guest.State == "running"));
+        }
         if (warning.Code == ProblemCode.ExtendRefused)
         {
             var paused = report.Warnings.Where(one => one.Code == ProblemCode.GuestPaused).ToList();
@@ -71,7 +78,8 @@ static class NodeProblems
         var hosts = reporters.ConvertAll(report => report.Status.Name);
         var (title, command) = kinds.GetValueOrDefault(code, kinds[ProblemCode.Node]);
         // The SPM reports these for the whole pool.
-        var isOfPool = code is ProblemCode.Space or ProblemCode.MetadataSize or ProblemCode.Volumes or ProblemCode.FencingFailed;
+        var isOfPool = code is ProblemCode.Space or ProblemCode.MetadataSize or ProblemCode.Volumes or ProblemCode.FencingFailed
+            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready;
         var text = pool.Names.Apply(warning.Text);
         return new ProblemReply(
             code, SeverityOf(warning, pool), TitleOf(warning, reporters[0]) ?? title, isOfPool ? text : $"on {Words.Names(hosts)}: {text}",
@@ -87,6 +95,7 @@ static class NodeProblems
     static string? TitleOf(WarningReply warning, HostReport report) => (warning.Code, report.Status.Space?.Level) switch
     {
         (ProblemCode.GuestPaused, _) => $"guest '{warning.Guest}' is paused",
+        (ProblemCode.GuestInterrupted, _) => $"guest '{warning.Guest}' is interrupted",
         (ProblemCode.Space, "full") => "the pool is full",
         (ProblemCode.Space, "reserve") => "only the reserve is left",
         (ProblemCode.Space, "soon") => "the pool will be full soon",
@@ -115,7 +124,12 @@ static class NodeProblems
         }
         var first = ofGuests[0];
         List<string> guests = [.. ofGuests.SelectMany(problem => problem.Guests).Distinct()];
-        var title = first.Code == ProblemCode.GuestPaused ? $"{guests.Count} guests are paused" : $"{guests.Count} guests need attention";
+        var title = first.Code switch
+        {
+            ProblemCode.GuestPaused => $"{guests.Count} guests are paused",
+            ProblemCode.GuestInterrupted => $"{guests.Count} guests are interrupted",
+            _ => $"{guests.Count} guests need attention",
+        };
         var folded = first with
         {
             Title = title,

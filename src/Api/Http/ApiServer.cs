@@ -99,6 +99,7 @@ static class ApiServer
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node);
         DefinitionRoutes.Map(app, node);
+        RestartRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ChannelRoutes.Map(app, node, settings.Channels);
         ApiDocument.Map(app);

@@ -27,7 +27,7 @@ static class DefinitionRoutes
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-                ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml))));
+                ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml) { Restart = request?.Restart })));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
             ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest) { Force = force == true })));
         app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>
@@ -42,7 +42,8 @@ static class DefinitionRoutes
         INodeService node, Func<IGuestDefinitions> guests, DefinitionStep step, HttpRequest http)
     {
         if (step.Action is DefinitionAction.Find or DefinitionAction.Owners or DefinitionAction.CheckVacancy or DefinitionAction.Sources
-            or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast)
+            or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast
+            or DefinitionAction.CheckStart or DefinitionAction.Holders or DefinitionAction.Renewing)
         {
             // These steps only read, although their route is a PUT.
             Audit.Suppress(http.HttpContext);

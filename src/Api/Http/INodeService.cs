@@ -19,6 +19,9 @@ interface INodeService : IStoragePool
     /// <summary>Null on local storage, whose guests cannot run on another host.</summary>
     IGuestDefinitions? Definitions => null;
 
+    /// <summary>Null in a local domain.</summary>
+    IRestartTarget? RestartTarget => null;
+
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }

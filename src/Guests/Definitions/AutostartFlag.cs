@@ -3,6 +3,25 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>Carries libvirt's autostart flag, which no definition has, to the host that restarts a guest after a failure.</summary>
 sealed class AutostartFlag(GuestFolder folder)
 {
+    /// <summary>H26: refuses the start of a marked guest at boot, if the guest has moved on or has used up its restarts.</summary>
+    public static void RefuseMarked(RegisteredGuest guest, string self)
+    {
+        if (guest.Record is not { } record || !RestartMark.IsIn(record))
+        {
+            return;
+        }
+        var advice = $"To start it here, run 'spm guest start {guest.Word}'";
+        if (record.Host is { } last && last != self)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is not started at this host's boot, because it ran last on '{last}'. {advice}.");
+        }
+        if (record.IsRunning && RestartAttempt.AreExhausted(record.Restarts))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is not started at this host's boot, because it has used up its "
+                + $"{RestartAttempt.Limit} restarts. {advice}.");
+        }
+    }
+
     /// <param name="before">The guest as the pool had it before this host started it.</param>
     /// <returns>What the user has to do about the flag; null if nothing.</returns>
     public async Task<string?> FollowAsync(DefinitionReply before, string self)

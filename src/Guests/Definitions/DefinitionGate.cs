@@ -122,7 +122,7 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
     /// <summary>H12: keeps a definition that changes. The origins and disks that it has supplied become part of the record.</summary>
     public async Task<GuestRecord> ReviseAsync(GuestRecord? before, DomainXml portable, GuestNotes notes)
     {
-        var next = PortableXml.Revise(before, portable);
+        var next = PortableXml.Revise(before, before is null ? portable : RestartMark.With(portable, RestartMark.IsIn(before)));
         if (before is null || next.Revision == before.Revision)
         {
             return next;

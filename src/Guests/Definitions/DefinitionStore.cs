@@ -42,7 +42,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
         Record?.Host, Record?.Revision,
         Record is null ? [] : [.. PortableXml.WritableReferences(DomainXml.Parse(Record.Xml)).Select(disk => $"{disk.Id}")])
     {
-        Autostart = Record?.Autostart,
+        Autostart = Record?.Autostart, Restart = RestartMark.IsIn(Record) ? true : null,
     };
 }
 

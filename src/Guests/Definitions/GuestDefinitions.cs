@@ -1,6 +1,8 @@
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -25,7 +27,8 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestExport export;
     readonly SavedGuests saved;
 
-    public GuestDefinitions(AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder)
+    public GuestDefinitions(
+        AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder, RestartHost restarts)
     {
         this.saved = saved;
         (host, this.folder, store, sources) = (disks.Host, folder, new(disks), new(disks, poolDisks, others));
@@ -37,7 +40,10 @@ sealed class GuestDefinitions : IGuestDefinitions
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
         (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, gate, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, folder);
+        Restarts = new(disks, store, sources, runs, others, folder, restarts, guest => StartAsync($"{guest}", isRestart: true));
     }
+
+    public GuestRestarts Restarts { get; }
 
     public DefinitionUpkeep Upkeep { get; }
 
@@ -56,30 +62,32 @@ sealed class GuestDefinitions : IGuestDefinitions
 
     public async Task<DefinitionReply> StartAsync(string guest)
     {
-        var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;
-        var began = DateTime.UtcNow;
+        var started = await StartAsync(guest, isRestart: false);
         try
         {
-            if (!folder.HasProcess(defined.Name))
-            {
-                await host.Libvirt.StartAsync(defined.Uuid);
-                var notes = runs.NotesOf(defined.Uuid);
-                if (await new AutostartFlag(folder).FollowAsync(defined, host.Membership.Identity.Name) is { } warning)
-                {
-                    notes.Warnings.Add(warning);
-                }
-                defined = notes.AddTo(defined);
-            }
+            await (started.Restart == true ? StepAsync(new(DefinitionAction.ResetAttempts, $"{started.Uuid}")) : Task.CompletedTask);
+            return started;
         }
-        catch (Refusal) when (RefusedStart.Find(defined.Uuid, began) is { } refusal)
+        catch (Refusal failed)
         {
-            throw Refusal.Conflict($"guest '{defined.Name}' was not started: {refusal.Error}")
-                .Because(refusal.Reason == AttachRequest.HostSilent ? refusal.Reason : null);
+            return started with { Warnings = [.. started.Warnings ?? [], $"its earlier restarts still count: {failed.Message}"] };
         }
-        return defined with
+    }
+
+    /// <summary>Checks a restart or an autostart before its disks are attached, which would renew their write stamps (G7).</summary>
+    /// <returns>Whether it is a restart.</returns>
+    public async Task<bool> CheckStartAsync(Guid guest, bool isAutostart)
+    {
+        var isRestart = RestartNote.Read(folder, guest) is not null;
+        try
         {
-            State = DefinitionReply.Running, Host = host.Membership.Identity.Name, Autostart = folder.HasAutostart(defined.Name),
-        };
+            await (isRestart || isAutostart ? StepAsync(new(DefinitionAction.CheckStart, $"{guest}")) : Task.CompletedTask);
+        }
+        catch (Refusal unknown) when (!isRestart && unknown.Code == RefusalCode.Invalid)
+        {
+            // During an upgrade, the node that has the record may not know this step yet.
+        }
+        return isRestart;
     }
 
     /// <summary>H6: saves the state of a guest whose QEMU has exited. Call this before its disks are released. It never fails.</summary>
@@ -178,8 +186,12 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Records:
                 return new() { Records = await inventory.RecordsAsync() };
             case DefinitionAction.ProbeDisk when step.Names is [var disk]:
-                await runDisks.ProbeAsync(disk);
+                await ProbeAsync(step.Guest, disk);
                 return new();
+            case DefinitionAction.Holders:
+                return new() { Holders = await Restarts.HeldDisks.OwnAsync(XmlOf(step), step.Fence) };
+            case DefinitionAction.Renewing:
+                return new(Names: Restarts.Silence.Renewing());
             case DefinitionAction.RanLast when step.Names is [_, ..] tops && Guid.TryParse(step.Guest, out var stopped):
                 var ranLast = await saved.RanLastAsync(stopped, tops);
                 return new(Names: ranLast is null ? [] : [host.Membership.Identity.Name]) { RanLast = ranLast };
@@ -202,6 +214,52 @@ sealed class GuestDefinitions : IGuestDefinitions
             { Node: { } node } => await OtherDomains.AskAsync(node, step),
             _ => await ServeUnregisteredAsync(step),
         };
+    }
+
+    async Task<DefinitionReply> StartAsync(string guest, bool isRestart)
+    {
+        var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;
+        var began = DateTime.UtcNow;
+        try
+        {
+            if (!folder.HasProcess(defined.Name))
+            {
+                await host.Libvirt.StartAsync(defined.Uuid);
+                var notes = runs.NotesOf(defined.Uuid);
+                // H26: nobody would remove the flag from the failed host.
+                if (!isRestart && await new AutostartFlag(folder).FollowAsync(defined, host.Membership.Identity.Name) is { } warning)
+                {
+                    notes.Warnings.Add(warning);
+                }
+                defined = notes.AddTo(defined);
+            }
+        }
+        catch (Refusal) when (RefusedStart.Find(defined.Uuid, began) is { } refusal)
+        {
+            throw Refusal.Conflict($"guest '{defined.Name}' was not started: {refusal.Error}")
+                .Because(isRestart || refusal.Reason == AttachRequest.HostSilent ? refusal.Reason : null);
+        }
+        return defined with
+        {
+            State = DefinitionReply.Running, Host = host.Membership.Identity.Name, Autostart = folder.HasAutostart(defined.Name),
+        };
+    }
+
+    async Task ProbeAsync(string guest, string disk)
+    {
+        var isRestart = Guid.TryParse(guest, out var uuid) && RestartNote.Read(folder, uuid) is not null;
+        using var withoutFencing = isRestart ? DiskClaims.Suspend() : null;
+        await runDisks.ProbeAsync(disk);
+    }
+
+    void CheckStart(RegisteredGuest guest)
+    {
+        if (RestartNote.Read(folder, guest.Uuid) is { } restart)
+        {
+            restart.RequireOpenRun(guest);
+            return;
+        }
+        AutostartFlag.RefuseMarked(guest, host.Membership.Identity.Name);
     }
 
     static DomainXml XmlOf(DefinitionStep step) => DomainXml.Parse(step.Xml ?? "");
@@ -231,6 +289,12 @@ sealed class GuestDefinitions : IGuestDefinitions
                 await Upkeep.PublishAsync(guest);
                 guest = await runs.BeginAsync(guest, XmlOf(step));
                 return new(runs.NotesOf(guest.Uuid).AddTo(guest.Describe()));
+            case DefinitionAction.CheckStart:
+                CheckStart(guest);
+                return new();
+            case DefinitionAction.ResetAttempts:
+                await store.ChangeAsync(guest, now => now.Valid with { Restarts = null });
+                return new();
             case DefinitionAction.Arrive:
                 var arrival = new GuestNotes();
                 local.KeepEdits(guest, arrival);
@@ -289,7 +353,7 @@ sealed class GuestDefinitions : IGuestDefinitions
                 runs.Close(uuid);
                 return new();
             case DefinitionAction.Find or DefinitionAction.Begin or DefinitionAction.Arrive or DefinitionAction.SetDisk
-                or DefinitionAction.ReleaseDisk:
+                or DefinitionAction.ReleaseDisk or DefinitionAction.CheckStart:
                 return new();
             case DefinitionAction.Export:
                 return await export.ExportUnregisteredAsync(step.Guest);

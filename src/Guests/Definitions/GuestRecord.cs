@@ -39,6 +39,9 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>libvirt's autostart flag on the host of the last run. Null if an earlier release has written the record since.</summary>
     public bool? Autostart { get; init; }
 
+    /// <summary>H25: the recent attempts to restart the guest, oldest first. Earlier releases drop them, which is harmless.</summary>
+    public IReadOnlyList<RestartAttempt>? Restarts { get; init; }
+
     /// <summary>The record is being copied to another domain or rolled back, so it must not change or start a guest.</summary>
     public bool IsMoving { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Upgrades;
@@ -32,6 +33,10 @@ sealed class GuestRuns(
     public bool RunsFrom(RegisteredGuest guest) =>
         folder.HasProcess(guest.Name) && Read(guest.Uuid) is { Phase: not RunPhase.Ended } run && run.Id == guest.Record?.Run;
 
+    /// <summary>Whether this host has a QEMU of the guest from a run that another one has replaced.</summary>
+    public bool RunsStale(RegisteredGuest guest) =>
+        folder.HasProcess(guest.Name) && Read(guest.Uuid) is { Phase: RunPhase.Running } run && run.Id != guest.Record?.Run;
+
     public bool IsDue(Guid guest) => !reads.TryGetValue(guest, out var at) || host.Clock.GetElapsedTime(at) >= CheckInterval;
 
     /// <summary>What this host's last start of the guest has reported.</summary>
@@ -48,12 +53,17 @@ sealed class GuestRuns(
         var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
         await RequireStartableAsync(guest, starting, attached);
         folder.RefuseSharedNvram(starting);
+        var restart = RestartNote.Read(folder, guest.Uuid);
+        using var withoutFencing = restart is null ? null : DiskClaims.Suspend();
         await runDisks.TakeAsync(judged, attached);
         FirmwareExchange? exchange = null;
+        FormerRun? former = null;
         guest = await host.Volumes.Claims.RunAsync(() => store.ChangeAsync(guest, async now =>
         {
             await RequireStartableAsync(now, starting, attached);
             RunDisks.RequireSameRun(judged, now);
+            restart?.RequireOpenRun(now);
+            former = FormerRun.Of(now);
             exchange = new(now.Valid, starting, files, Read(now.Uuid), kept, notes) { IsLastHost = IsLastHost(now) };
             if (exchange.ChangedParts is [var part, ..])
             {
@@ -66,7 +76,7 @@ sealed class GuestRuns(
                 Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Autostart = folder.HasAutostart(now.Name),
             };
         }));
-        Open(guest, files, RunPhase.Running, exchange!, notes);
+        Open(guest, files, RunPhase.Running, exchange!, notes, former);
         return guest;
     }
 
@@ -202,6 +212,8 @@ sealed class GuestRuns(
         using var held = await disks.List.LockAsync(guest);
         if (Read(guest) is { Phase: RunPhase.Arriving or RunPhase.Running } run)
         {
+            var hasFailedToStart = run.Former is { } former && folder.IsStarting(former.Name);
+            run = run with { Former = hasFailedToStart ? run.Former : null, HasUnsavedStop = false };
             // A migration's source, or a destination on which the guest never ran, leaves the record to the other host.
             Write(guest, use is { Writes: true, Leaves: false } ? run with { Phase = RunPhase.Stopping }
                 : run with { Phase = RunPhase.Ended, HasState = run.HasState && use is { Writes: true } });
@@ -213,6 +225,12 @@ sealed class GuestRuns(
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         var run = Read(guest.Uuid);
+        if (run is { Phase: RunPhase.Ended, HasUnsavedStop: true })
+        {
+            // H23: after a migration, the record belongs to the other host.
+            var isOwn = guest.Record is { IsRunning: true } open && (open.Run, open.Host) == (run.Id, Self);
+            Write(guest.Uuid, run = run with { Phase = isOwn ? RunPhase.Stopping : RunPhase.Ended, HasUnsavedStop = false });
+        }
         if (run is { Phase: not RunPhase.Ended } && run.Id != guest.Record?.Run)
         {
             // The node of an outdated double must leave the run to the node that has its record.
@@ -244,7 +262,7 @@ sealed class GuestRuns(
         }
         var state = run.HasState ? ChangedState(guest, run) : null;
         var isCurrent = guest.Record is { IsRunning: true } record && record.Run == run.Id && record.Host == Self
-            && (record.Autostart ?? false) == folder.HasAutostart(guest.Name);
+            && (record.Autostart ?? false) == folder.HasAutostart(guest.Name) && record.Restarts == RecentAttempts(record);
         if (!isCurrent || state is not null)
         {
             guest = await SaveAsync(guest, run, state);
@@ -323,11 +341,15 @@ sealed class GuestRuns(
             parts = run.PartsToSave(now.Valid, state ?? FirmwareState.Empty);
             var stored = FirmwareState.Of(now.Valid);
             var next = stored.With(parts, state ?? FirmwareState.Empty);
-            return !isAllowed ? null : now.Valid with
+            if (!isAllowed)
             {
-                Host = Self, IsRunning = isRunning, RunDisks = isRunning ? now.Valid.RunDisks : null,
-                Autostart = folder.HasAutostart(now.Name),
-                Firmware = next.Checksum == stored.Checksum ? now.Valid.Firmware : next.Compress(),
+                return null;
+            }
+            var record = now.Valid with { Firmware = next.Checksum == stored.Checksum ? now.Valid.Firmware : next.Compress() };
+            return !isRunning && run.Former is { } former ? former.Reopen(record) : record with
+            {
+                Host = Self, IsRunning = isRunning, RunDisks = isRunning ? record.RunDisks : null,
+                Autostart = folder.HasAutostart(now.Name), Restarts = RecentAttempts(record),
             };
         });
         if (isAllowed && state is not null)
@@ -338,12 +360,14 @@ sealed class GuestRuns(
         return guest;
     }
 
-    void Open(RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes)
+    IReadOnlyList<RestartAttempt>? RecentAttempts(GuestRecord record) => RestartAttempt.Recent(record.Restarts, host.Clock.GetUtcNow());
+
+    void Open(RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes, FormerRun? former = null)
     {
         reads.TryRemove(guest.Uuid, out _);
         notes.Warnings.ForEach(warning => host.Log.Warn(warning));
         var run = new HostRun(guest.Valid.Run, Boot, files, phase, HasState: phase != RunPhase.Arriving);
-        Write(guest.Uuid, run with { Exchanged = exchange.Exchanged, Notes = notes });
+        Write(guest.Uuid, run with { Exchanged = exchange.Exchanged, Notes = notes, Former = former });
     }
 
     void Remember(Guid guest, FirmwareFiles files, FirmwareExchange exchange)

@@ -9,6 +9,17 @@ enum RunPhase { Arriving, Running, Stopping, Ended }
 /// <param name="Checksum">Null if it is unknown.</param>
 sealed record ExchangedPart(string? Checksum, FirmwareOrigin Origin);
 
+/// <summary>The open run that a start has replaced.</summary>
+/// <param name="Name">The name under which libvirt starts the guest.</param>
+sealed record FormerRun(string Name, Guid Id, string? Host, IReadOnlyList<Guid>? Disks, bool? Autostart)
+{
+    public static FormerRun? Of(RegisteredGuest guest) =>
+        guest.Valid is { IsRunning: true } open ? new(guest.Name, open.Run, open.Host, open.RunDisks, open.Autostart) : null;
+
+    public GuestRecord Reopen(GuestRecord record) =>
+        record with { Run = Id, Host = Host, IsRunning = true, RunDisks = Disks, Autostart = Autostart };
+}
+
 /// <summary>This host's part in a guest's last run here.</summary>
 /// <param name="HasState">The files belong to this run, and the guest has not migrated away since.</param>
 sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, bool HasState)
@@ -18,6 +29,21 @@ sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, b
 
     /// <summary>What the start had to report. libvirt discards the output of a hook that succeeds.</summary>
     public GuestNotes? Notes { get; init; }
+
+    /// <summary>If QEMU never runs, the record gets this run back, so that the guest stays interrupted.</summary>
+    public FormerRun? Former { get; init; }
+
+    /// <summary>H23: the hook saw the guest stop while no node answered. Unlike an open phase, this outlasts a reboot.</summary>
+    public bool HasUnsavedStop { get; init; }
+
+    /// <summary>Runs in the hook's process.</summary>
+    public static void NoteUnsavedStop(GuestFolder folder, DomainXml guest, Guid boot)
+    {
+        if (Read(folder, guest.Uuid, boot) is { Phase: RunPhase.Running } run && !folder.IsStarting(guest.Name))
+        {
+            (run with { HasUnsavedStop = true, Former = null }).Write(folder, guest.Uuid);
+        }
+    }
 
     public static HostRun? Read(GuestFolder folder, Guid guest, Guid boot)
     {

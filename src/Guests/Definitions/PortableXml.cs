@@ -74,10 +74,10 @@ static class PortableXml
         EmulatedTpms(domain.Root).ToList().ForEach(backend => backend.SetAttributeValue("persistent_state", "yes"));
     }
 
-    /// <summary>Ignores what differs between hosts or after a snapshot, and the order of attributes and of unlike elements.</summary>
+    /// <summary>Ignores the restart mark, what differs between hosts or snapshots, and the order of attributes and unlike elements.</summary>
     public static string Fingerprint(DomainXml portable)
     {
-        var plain = Edit(portable, copy =>
+        var plain = Edit(RestartMark.With(portable, isMarked: false), copy =>
         {
             foreach (var disk in copy.Disks.Where(disk => ImageReference.Of(disk) is not null))
             {

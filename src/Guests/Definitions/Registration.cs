@@ -10,6 +10,10 @@ sealed class Registration(
 {
     public async Task<DefinitionReply> RegisterAsync(DefinitionStep step)
     {
+        if (step is { Restart: { } isMarked, Xml: null } && await MarkAsync(step, isMarked) is { } marked)
+        {
+            return marked;
+        }
         var domain = step.Xml is null ? await local.ReadAsync(step.Guest) : DomainXml.Parse(step.Xml);
         if (step.Xml is not null && domain.Name != step.Guest && $"{domain.Uuid}" != step.Guest)
         {
@@ -48,10 +52,12 @@ sealed class Registration(
         var files = FirmwareFiles.Of(portable, folder.Root);
         files.Read();
         var running = await local.RunningAsync(portable);
-        var guest = await runs.RegisterAsync(found?.Own ?? await store.CreateAsync(portable), portable, running, notes, now =>
+        var guest = await runs.RegisterAsync(found?.Own ?? await store.CreateAsync(portable), portable, running, notes, async now =>
         {
             gate.RequireCurrent(now, domain, portable, isFile: step.Xml is not null);
-            return gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
+            var revised = await gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
+            var isMarkedInFile = step.Xml is not null && RestartMark.IsIn(portable);
+            return RestartMark.With(revised, step.Restart ?? (isMarkedInFile || RestartMark.IsIn(revised)));
         });
         if (files.Parts.Any(part => FirmwareOrigin.Of(guest.Valid, part) is null))
         {
@@ -156,6 +162,23 @@ sealed class Registration(
         return guest;
     }
 
+    /// <summary>Changes the mark of a registered guest. That needs no libvirt, so it works on any host.</summary>
+    /// <returns>Null if the guest is not registered yet, or if this host has edits to register too.</returns>
+    async Task<DefinitionReply?> MarkAsync(DefinitionStep step, bool isMarked)
+    {
+        var found = await locator.FindAsync(step.Guest, step.Direct);
+        if (found is { Node: { } node })
+        {
+            return (await OtherDomains.AskAsync(node, step)).Guest!;
+        }
+        if (found?.Own is not { Record: not null } guest)
+        {
+            return null;
+        }
+        guest = await store.ChangeAsync(guest, now => RestartMark.With(now.Valid, isMarked));
+        return await local.EditedAsync(guest) is null ? guest.Describe() : null;
+    }
+
     /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
     async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, DomainXml domain, DefinitionStep step)
     {
@@ -171,7 +194,7 @@ sealed class Registration(
         DefinitionReply registered;
         try
         {
-            registered = await RegisterAsync(step);
+            registered = await RegisterAsync(step with { Restart = step.Restart ?? RestartMark.IsIn(guest.Record) });
         }
         catch (Refusal failed)
         {

@@ -36,7 +36,8 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
         {
             try
             {
-                await (node is null ? ProbeAsync(disk) : OtherDomains.AskAsync(node, new(DefinitionAction.ProbeDisk, "", Names: [disk])));
+                var probe = new DefinitionStep(DefinitionAction.ProbeDisk, $"{domain.Uuid}", Names: [disk]);
+                await (node is null ? ProbeAsync(disk) : OtherDomains.AskAsync(node, probe));
                 return;
             }
             catch (Refusal refused)

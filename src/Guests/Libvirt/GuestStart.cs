@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
@@ -21,7 +22,7 @@ sealed class GuestStart(
     public void ForgetMigration(Guid domain) => migrations.TryRemove(domain, out _);
 
     /// <returns>The step that a registered guest needs next.</returns>
-    public async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
+    public async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isAutostart)
     {
         var isIncoming = migrations.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrationNoteLasts;
         if (poolDisks.IsManagedByHand(domain, found))
@@ -29,6 +30,9 @@ sealed class GuestStart(
             return await CheckOnlyAsync(domain, found, isIncoming);
         }
         disks.RefuseUnready(needsHostId: true);
+        var isRegistered = PortableXml.RevisionOf(domain) is not null;
+        var isRestart = isRegistered && !isIncoming && await definitions.CheckStartAsync(domain.Uuid, isAutostart);
+        using var withoutFencing = isRestart ? DiskClaims.Suspend() : null;
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !isIncoming);
         var verified = await attachments.VerifyAsync(domain, found, all, isIncoming);
         RefuseRepeatedDisk(domain, verified);

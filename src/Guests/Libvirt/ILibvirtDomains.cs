@@ -43,6 +43,9 @@ interface ILibvirtDomains
 
     Task StartAsync(Guid guest);
 
+    /// <summary>Kills the guest's QEMU.</summary>
+    Task DestroyAsync(Guid guest);
+
     Task EnableAutostartAsync(Guid guest);
 
     /// <param name="content">The entry's text or attributes. Null removes it.</param>

@@ -63,7 +63,7 @@ sealed class LibvirtGuests : ILibvirtGuests
                 break;
             case "prepare" when found.Count > 0:
                 stop.NoteStarting(LibvirtAddress.Of(domain.Uuid));
-                return Reply() with { Next = await start.PrepareAsync(domain, found) };
+                return Reply() with { Next = await start.PrepareAsync(domain, found, request.IsAutostart == true) };
             case "restore" when found.Count > 0 && !poolDisks.IsManagedByHand(domain, found):
                 return await ResumeAsync(domain, found);
             case "release":

@@ -40,6 +40,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task StartAsync(Guid guest) => Virsh.RunAsync("start", $"{guest}");
 
+    public Task DestroyAsync(Guid guest) => Virsh.RunAsync("destroy", $"{guest}");
+
     public Task EnableAutostartAsync(Guid guest) => Virsh.RunAsync("autostart", $"{guest}");
 
     public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content)

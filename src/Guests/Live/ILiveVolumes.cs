@@ -88,6 +88,10 @@ interface ILiveVolumes
     /// <summary>The other hosts that have a volume active, from the storage.</summary>
     Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume);
 
+    /// <summary>The other hosts that keep this one from writing to a volume.</summary>
+    async Task<IReadOnlyList<int>> HoldersAsync(Guid volume) =>
+        [.. (await OtherUsersAsync(volume)).Where(user => user.Writes).Select(user => user.Host)];
+
     DiskClaims Claims => DiskClaims.WithoutFencing;
 
     IGuestVolumes GuestVolumes { get; }

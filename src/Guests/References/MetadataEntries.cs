@@ -11,7 +11,13 @@ static class MetadataEntries
     /// <summary>H8: the revision of the registered definition from which the XML was rendered.</summary>
     public static readonly XName Revision = XName.Get("revision", "urn:ovirt-spm:guest");
 
+    /// <summary>The mark of a guest that the SPM restarts. Unlike a field of the record, it survives a write by version 1.3.0.</summary>
+    public static readonly XName Restart = XName.Get("restart", "urn:ovirt-spm:restart");
+
     public static bool BelongsToRun(XElement entry) => entry.Name.NamespaceName.StartsWith(RunPrefix, StringComparison.Ordinal);
+
+    public static XElement Create(XName entry, object content) =>
+        new(entry, new XAttribute(XNamespace.Xmlns + "spm", entry.NamespaceName), content);
 
     /// <param name="content">The entry's text or attributes. Null removes it.</param>
     public static void Set(DomainXml domain, XName entry, object? content)
@@ -24,7 +30,7 @@ static class MetadataEntries
         metadata.Elements(entry).Remove();
         if (content is not null)
         {
-            metadata.Add(new XElement(entry, new XAttribute(XNamespace.Xmlns + "spm", entry.NamespaceName), content));
+            metadata.Add(Create(entry, content));
         }
         domain.Root.Elements("metadata").Where(element => !element.HasElements).Remove();
     }

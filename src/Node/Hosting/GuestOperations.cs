@@ -11,8 +11,9 @@ sealed record GuestOperations(
     public IReadOnlyList<BackgroundLoop> Background =>
     [
         new("guest task recovery", Recovery.RunAsync), new("attachments", Attachments.RunAsync), new("libvirt guests", Libvirt.RunAsync),
-        new("registered guests", Libvirt.Definitions.Upkeep.RunAsync),
+        new("registered guests", Libvirt.Definitions.Upkeep.RunAsync), new("restarts", Libvirt.Definitions.Restarts.RunAsync),
     ];
 
-    public IEnumerable<WarningReply> Warnings => Attachments.Warnings.Concat(Libvirt.Definitions.Upkeep.Warnings);
+    public IEnumerable<WarningReply> Warnings =>
+        [.. Attachments.Warnings, .. Libvirt.Definitions.Upkeep.Warnings, .. Libvirt.Definitions.Restarts.Warnings];
 }

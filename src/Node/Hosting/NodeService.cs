@@ -60,6 +60,8 @@ sealed class NodeService : INodeService
 
     public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
 
+    public IRestartTarget? RestartTarget => GuestOperations?.Libvirt.Definitions.Restarts.Target;
+
     public IDiskTransfers Transfers => transfers;
 
     public TransferDelegate? TransferDelegate { get; init; }

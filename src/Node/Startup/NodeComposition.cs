@@ -5,6 +5,7 @@ using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
@@ -100,9 +101,10 @@ static class NodeComposition
         var disks = new ManagedDisks(attachments);
         var poolDisks = new DomainDisks(common.Links, node.ControlArea.Uuid, sockets);
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
+        var others = new OtherDomains(options.OtherNodes, ThisHost.BootClock);
+        var restarts = new RestartHost(options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.AnswersAsync);
         var libvirt = new LibvirtGuests(
-            attachments, disks, poolDisks, saved,
-            new GuestDefinitions(attachments, poolDisks, saved, new OtherDomains(options.OtherNodes, ThisHost.BootClock), folder));
+            attachments, disks, poolDisks, saved, new GuestDefinitions(attachments, poolDisks, saved, others, folder, restarts));
         node.BeforeVolumesClose = tasks.PauseJobsAsync;
         node.Halt.OnlyReads = attachments.OnlyReads;
         live.Settled = libvirt.RestoreDefinitionAsync;

@@ -90,6 +90,10 @@ sealed class NodeOptions
     [Description("directory with one file of fence agent options for each host")]
     public string FenceDirectory { get; set; } = Linux.Processes.FenceAgents.DefaultFolder;
 
+    /// <summary>H24: this host agrees to run the definitions that the SPM sends it.</summary>
+    [Description("this host receives the marked guests of a host that has failed")]
+    public bool RestartGuests { get; set; }
+
     /// <summary>R26: <c>logind</c> or <c>none</c>. By default, logind is used if it is available.</summary>
     public string? Sleep { get; set; }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Reflection;
@@ -19,6 +20,13 @@ static class ThisHost
         new HookFolder(warn ?? (text => Console.Error.WriteLine($"spm: warning: {text}")), BootClock);
 
     public static FenceAgents FenceAgents(string folder) => new(folder, BootClock);
+
+    /// <summary>The machine's RAM, whatever limit the node's control group has.</summary>
+    public static long MemoryBytes()
+    {
+        var total = File.ReadLines("/proc/meminfo").First(line => line.StartsWith("MemTotal:", StringComparison.Ordinal));
+        return 1024 * long.Parse(total.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
+    }
 
     /// <summary>The addresses of all interfaces that are up, except loopback and link-local ones.</summary>
     public static IEnumerable<IPAddress> Addresses() => NetworkInterface.GetAllNetworkInterfaces().Where(one => one.OperationalStatus == OperationalStatus.Up)

@@ -83,13 +83,14 @@ static class LibvirtVerbs
         var isStart = operation == "prepare" || operation == "restore" && HasManagedSave(domain.Name);
         var mayDefer = layers.Exists(NeedsNode) && start.RecordCall() && isStart;
         var timeout = mayDefer ? TimeSpan.Zero : ReadyTimeout;
+        var request = new LibvirtHookRequest(operation, Excerpt(domain)) { IsAutostart = mayDefer ? true : null };
         try
         {
             // Call only the nodes that serve this guest's disks, so that a hung storage domain does not delay other guests.
             var replies = await Task.WhenAll(host.HasGateway && parsed.GetValue(url) is null
                 ? layers.Where(layer => DiskPaths.EndsWithUuid(layer.Path)).GroupBy(layer => OwnerOf(layer, host))
-                    .Select(own => CallAsync(parsed, operation, domain, own, own.Key, timeout, stop))
-                : [CallAsync(parsed, operation, domain, layers, null, timeout, stop)]);
+                    .Select(own => CallAsync(parsed, request, domain, own, own.Key, timeout, stop))
+                : [CallAsync(parsed, request, domain, layers, null, timeout, stop)]);
             await DefinitionHook.FollowAsync(operation, domain, replies);
             PrintWith(domain, [.. replies.SelectMany(one => one.Reply?.Disks ?? []).Select(xml => new DomainDisk(XElement.Parse(xml)))]);
         }
@@ -134,10 +135,10 @@ static class LibvirtVerbs
     /// <param name="owner">The storage domain of the layers; null on a host that has only one.</param>
     /// <returns>The node's address, and its reply unless it was not needed.</returns>
     static async Task<(string Url, LibvirtReply? Reply)> CallAsync(
-        ParseResult parsed, string operation, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner, TimeSpan timeout,
-        CancellationToken stop)
+        ParseResult parsed, LibvirtHookRequest request, DomainXml domain, IEnumerable<DomainLayer> layers, HostDomain? owner,
+        TimeSpan timeout, CancellationToken stop)
     {
-        var request = new LibvirtHookRequest(operation, Excerpt(domain));
+        var operation = request.Operation;
         var isNeeded = operation != "release" && layers.Any(NeedsNode);
         var address = owner?.Url ?? CommonOptions.UrlOf(parsed, url);
         for (var began = Stopwatch.GetTimestamp(); ; await Task.Delay(RetryDelay, stop))

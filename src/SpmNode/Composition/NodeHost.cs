@@ -82,6 +82,8 @@ static class NodeHost
             return 0;
         }
         var attached = HostDomains.Read().Of(options);
+        // The setting describes the host, so that of node.json holds for all its domains.
+        options.RestartGuests |= attached is not null && HostDomains.Read().Find(DomainSet.First)?.Options.RestartGuests == true;
         options.OtherNodes = () => HostDomains.Read().Beside(options).Select(other => other.Url);
         var listener = new Lazy<Socket>(() => Listen(options.Listen));
         try

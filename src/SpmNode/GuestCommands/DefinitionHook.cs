@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Linux;
 using OvirtSpm.Node.Startup;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -11,6 +12,10 @@ static class DefinitionHook
 
     public static async Task FollowAsync(string operation, DomainXml domain, IEnumerable<(string Url, LibvirtReply? Reply)> replies)
     {
+        if (operation == "release" && PortableXml.RevisionOf(domain) is not null && replies.Any(one => one.Reply is null))
+        {
+            HostRun.NoteUnsavedStop(new GuestFolder(NodeOptions.GuestFiles, ""), domain, BootId.Read());
+        }
         // A domain that has only read-only disks of the guest cannot tell a migration from a start.
         var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != DefinitionAction.Arrive);
         if (asking.FirstOrDefault() is not (var url, { Next: { } action }))

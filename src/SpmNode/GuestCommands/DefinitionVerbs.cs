@@ -16,16 +16,27 @@ static class DefinitionVerbs
     public static Command Register()
     {
         var file = new Option<string>("--file") { Description = "take the definition from this XML file instead of libvirt" };
+        var restart = new Option<string>("--restart")
+        {
+            Description = "on: the SPM restarts the guest if its host fails; off: it does not. By default, the setting stays",
+        }.AcceptOnlyFromAmong("on", "off");
         var command = Verb(
             "register", "Store a libvirt guest's definition, UEFI variables and TPM in the pool, so that any host can start it. Repeat "
             + "the command after 'virsh edit' or 'virsh domrename'.",
-            RegisterAsync, guest => $"is registered at revision {guest.Revision}");
+            RegisterAsync, guest => $"is registered at revision {guest.Revision}{(guest.Restart == true ? ", and marked for restarts" : "")}");
         command.Options.Insert(0, file);
+        command.Options.Insert(1, restart);
         return command;
 
         async Task<DefinitionReply> RegisterAsync(NodeClient node, string guest, ParseResult parsed)
         {
-            var registered = await node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null);
+            bool? isMarked = parsed.GetValue(restart) is { } word ? word == "on" : null;
+            var registered = await node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null, isMarked);
+            if (isMarked == true && registered.Restart != true)
+            {
+                throw Refusal.Unsupported($"guest '{registered.Name}' is registered, but this node's release cannot mark it for restarts. "
+                    + "Upgrade the node, and repeat the command.");
+            }
             await (await OtherHostsAsync(node)).WarnOfClashesAsync(registered);
             return registered;
         }

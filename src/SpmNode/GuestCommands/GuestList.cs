@@ -6,7 +6,11 @@ namespace OvirtSpm.SpmNode.GuestCommands;
 
 /// <param name="Revision">Null for a guest that is not registered.</param>
 /// <param name="DomainName">Set if the list covers several domains.</param>
-sealed record GuestListEntry(string Name, string State, string? Host, string? Revision, string? DomainName = null);
+sealed record GuestListEntry(string Name, string State, string? Host, string? Revision, string? DomainName = null)
+{
+    /// <inheritdoc cref="DefinitionReply.Restart"/>
+    public bool? Restart { get; init; }
+}
 
 /// <summary><c>spm guest list --all</c>: the registered guests, and those that any host watches.</summary>
 static class GuestList
@@ -47,10 +51,11 @@ static class GuestList
     }
 
     /// <summary>The record only knows that a run has begun. The guest's node knows whether it is paused.</summary>
-    static GuestListEntry Describe(DefinitionReply guest, Watched? seen) =>
-        guest.State == DefinitionReply.Running && seen is not null && seen.Host == guest.Host
-            ? new(guest.Name, seen.Guest.State, guest.Host, guest.Revision)
-            : new(guest.Name, guest.State, guest.Host, guest.Revision);
+    static GuestListEntry Describe(DefinitionReply guest, Watched? seen)
+    {
+        var state = guest.State == DefinitionReply.Running && seen is not null && seen.Host == guest.Host ? seen.Guest.State : guest.State;
+        return new(guest.Name, state, guest.Host, guest.Revision) { Restart = guest.Restart };
+    }
 
     static async Task<List<Watched>> ReadWatchedAsync(NodeClient node)
     {
@@ -71,11 +76,13 @@ static class GuestList
             Output.WriteJson(guests);
             return;
         }
-        string[] columns = ["DOMAIN", "GUEST", "STATE", "HOST", "REVISION"];
+        string[] columns = ["DOMAIN", "GUEST", "STATE", "HOST", "REVISION", "RESTART"];
         var first = namesDomains ? 0 : 1;
-        Output.WriteTable(
-            columns[first..],
-            guests.Select(one => new[] { one.DomainName!, one.Name, one.State, one.Host ?? "–", one.Revision ?? "–" }[first..]));
+        var end = guests.Exists(one => one.Restart == true) ? columns.Length : columns.Length - 1;
+        Output.WriteTable(columns[first..end], guests.Select(one => RowOf(one)[first..end]));
+
+        static string[] RowOf(GuestListEntry one) =>
+            [one.DomainName!, one.Name, one.State, one.Host ?? "–", one.Revision ?? "–", one.Restart == true ? "on" : "off"];
     }
 
     sealed record Watched(string Host, GuestReply Guest);

@@ -28,7 +28,7 @@ static class LibvirtSetup
     /// <param name="directory">The directory that contains the disks' permanent paths.</param>
     public static async Task RunAsync(string pool, string directory, TextWriter output)
     {
-        if (!HasHook || IsHookOutdated)
+        if (!HasHook || MissesFailedStarts)
         {
             await InstallAsync("libvirt-hook", Hook, output);
             File.SetUnixFileMode(Hook, File.GetUnixFileMode(Hook) | UnixFileMode.UserExecute);
@@ -81,6 +81,10 @@ static class LibvirtSetup
             File.Exists(DomainDisks.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
                 : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
         ];
+        if (MissesFailedStarts && !IsHookOutdated)
+        {
+            found.Add(Note("libvirt", $"{Hook} is outdated, so a guest whose restart fails gets no second attempt. {Fix}"));
+        }
         if (!LibvirtDomain.IsInstalled || ProcessRunner.Find("virsh") is null)
         {
             found.Add(Wrong("libvirt",
@@ -112,6 +116,9 @@ static class LibvirtSetup
 
     /// <summary>The hook of an earlier release ignores a registered guest's definition without pool disks.</summary>
     static bool IsHookOutdated => Has(Hook, "ovirt-spm") && !Has(Hook, "/var/lib/spm/guests/");
+
+    /// <summary>With the hook of a release up to 1.3.0, a failed start counts as a stop of the guest.</summary>
+    static bool MissesFailedStarts => Has(Hook, "ovirt-spm") && !Has(Hook, ".starting");
 
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);

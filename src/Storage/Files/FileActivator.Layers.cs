@@ -1,3 +1,5 @@
+using OvirtSpm.Leases.HostId;
+
 namespace OvirtSpm.Storage.Files;
 
 /// <summary>Activates, deactivates and changes the access mode of single layers under a running guest.</summary>
@@ -69,6 +71,18 @@ sealed partial class FileActivator
         .. (await uses.AllAsync()).Where(user => user.Volume == volume && user.HostId != membership.Identity.HostId)
             .Where(user => user.Use != VolumeUse.Work).Select(user => (user.HostId, user.Use != VolumeUse.Read)),
     ];
+
+    /// <summary>The other hosts that write to a volume. F2: the entry of a host that is down counts only while the file is locked.</summary>
+    public async Task<IReadOnlyList<int>> HoldersAsync(Guid volume)
+    {
+        var writers = (await OtherUsersAsync(volume)).Where(user => user.Writes).Select(user => user.Host).ToList();
+        var alive = writers.FindAll(host => membership.Keeper?.Hosts.Find(host)?.State is not (HostState.Dead or HostState.Free));
+        if (alive.Count > 0 || writers.Count == 0)
+        {
+            return alive;
+        }
+        return domain.Storage.IsOpen(await ReadAsync(volume)) ? writers : [];
+    }
 
     async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.RecentAsync($"{volume}")).File(volume)
         ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");

@@ -5,7 +5,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Api.Tests;
 
 /// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
-sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions, IRestartTarget
 {
     static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
 
@@ -35,4 +35,9 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
     public Task<LibvirtReply> FollowMoveAsync(MovedDiskRequest request) => PublishAsync();
 
     public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));
+
+    public Task<RestartRoomReply> RestartRoomAsync() => Task.FromResult(new RestartRoomReply(1 << 30));
+
+    public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
+        Task.FromResult(new RestartReply(RestartOutcome.Started));
 }

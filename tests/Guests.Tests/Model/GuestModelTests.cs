@@ -9,6 +9,8 @@ public sealed class GuestModelTests
 
     public static TheoryData<string> Mutants => [.. GuestMutants.All.Select(mutant => mutant.Name)];
 
+    public static TheoryData<string> MutantsOfRestarts => [.. RestartMutants.All.Select(mutant => mutant.Name)];
+
     [Fact]
     [Trait("sweep", "sim")]
     public void The_rules_for_registered_guests_hold_in_random_walks()
@@ -19,7 +21,16 @@ public sealed class GuestModelTests
     }
 
     [Fact]
-    public void Every_mutant_finds_its_text_in_the_sources() => Assert.All(GuestMutants.All, mutant =>
+    [Trait("sweep", "sim")]
+    public void A_marked_guest_runs_exactly_once_after_random_failures()
+    {
+        var (first, count) = (Setting("SPM_SEED", 1), Sweep.Seeds(sample: 1, whole: 8));
+        var violations = Enumerable.Range(first, count).Select(seed => RestartWalk.Run((ulong)seed, rounds: 6)).OfType<string>().ToList();
+        Assert.True(violations.Count == 0, string.Join('\n', violations));
+    }
+
+    [Fact]
+    public void Every_mutant_finds_its_text_in_the_sources() => Assert.All(GuestMutants.All.Concat(RestartMutants.All), mutant =>
         Assert.Equal(2, File.ReadAllText(Path.Combine(Clone.Root, mutant.Project, mutant.File)).Split(mutant.Old).Length));
 
     /// <summary>Compiles the mutant, and runs the walks with it.</summary>
@@ -32,6 +43,17 @@ public sealed class GuestModelTests
         const string Test = nameof(The_rules_for_registered_guests_hold_in_random_walks);
         var (code, said) = Repository.Run(build.Program, ["-method", $"*{Test}"], Clone.Root);
         Assert.True(code == 1 && said.Contains($": {mutant.Rule.Split(' ')[0]} "), said);
+    }
+
+    [Theory(Explicit = true), MemberData(nameof(MutantsOfRestarts))]
+    [Trait("suite", "sim")]
+    public void The_tests_of_restarts_find_each_broken_rule(string name)
+    {
+        var mutant = RestartMutants.All.Single(one => one.Name == name);
+        using var build = new MutantBuild(mutant);
+        var tests = $".{mutant.Rule.Split(':')[0]}_";
+        var (code, said) = Repository.Run(build.Program, ["-method", $"*{tests}*"], Clone.Root);
+        Assert.True(code == 1 && said.Contains(tests) && said.Contains("[FAIL]"), said);
     }
 
     static int Setting(string name, int usual) =>

@@ -40,6 +40,7 @@ static class ApiExamples
         new MovedDiskRequest("db"),
         new UnplugDiskRequest("web", "vdb"),
         new RegisterGuestRequest(),
+        new RestartRequest(Guid.Parse(Template), "hostb"),
         new DefinitionStep(DefinitionAction.Find, "web"),
         new GuestVolumeRequest(Guid.Parse(Volume), domain, "web"),
         new RememberRequest(Request, Guid.Parse(Template)),

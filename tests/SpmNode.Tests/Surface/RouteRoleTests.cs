@@ -144,6 +144,8 @@ public sealed class RouteRoleTests
         Admin PUT /v1/definitions/{guest}
         Admin DELETE /v1/definitions/{guest}
         Admin POST /v1/definitions/{guest}/start
+        Member POST /v1/definitions/{guest}/restart
+        Member GET /v1/restart-room
         Admin PUT /v1/definition-steps
         """;
 

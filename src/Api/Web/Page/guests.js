@@ -10,6 +10,8 @@ let timer, isReading, names, onRead, showsAll = false;
 
 // The registered guests that run on no host.
 export let stopped = [];
+// The names of the guests that the SPM restarts after a failure of their host.
+let marked = new Set();
 
 find('guests-all').addEventListener('click', () => { showsAll = !showsAll; drawGuestList(); });
 
@@ -28,7 +30,9 @@ async function read() {
   isReading = true;
   try {
     if (document.hidden || find('view').hidden) return;
-    stopped = (await ask('GET', '/definitions')).filter((guest) => guest.state !== 'running');
+    const registered = await ask('GET', '/definitions');
+    stopped = registered.filter((guest) => guest.state !== 'running');
+    marked = new Set(registered.filter((guest) => guest.restart).map((guest) => guest.name));
     drawGuestList();
     onRead();
   } catch (refused) {
@@ -68,7 +72,7 @@ export function drawGuestList() {
     return row;
   }, ({ cells: [name, state, host, disks] }, guest) => {
     say(name, guest.name);
-    say(state, guest.state);
+    say(state, marked.has(guest.name) ? `${guest.state} · restart on` : guest.state);
     state.className = guest.level ?? '';
     say(host, guest.host);
     say(disks, guest.disks.join(', '));

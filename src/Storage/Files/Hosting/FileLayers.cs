@@ -43,6 +43,8 @@ sealed class FileLayers(FileDomain domain, FileActivator activator, FileHost hos
 
     public Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) => activator.OtherUsersAsync(volume);
 
+    public Task<IReadOnlyList<int>> HoldersAsync(Guid volume) => activator.HoldersAsync(volume);
+
     public Task<IReadOnlyList<Guid>> DisksAsync() => Task.FromResult<IReadOnlyList<Guid>>([.. activator.Active.Where(there => !there.IsBelow).Select(there => there.Volume)]);
 
     public DiskLayer Present(VolumeInfo volume) => new(

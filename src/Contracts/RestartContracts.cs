@@ -1,0 +1,52 @@
+namespace OvirtSpm.Contracts;
+
+/// <summary>The SPM asks a host to start a marked guest in place of a run that has failed.</summary>
+/// <param name="Run">The id of that run. H19: nothing is started unless it is still the guest's open run.</param>
+/// <param name="Host">The host of that run.</param>
+public sealed record RestartRequest(Guid Run, string Host)
+{
+    /// <summary>H23: only asks the guest's last host whether the guest runs there, or was stopped or saved.</summary>
+    public bool OnlyChecks { get; init; }
+
+    /// <summary>H20: the host that may be fenced if the guest is admitted and that host has its disks.</summary>
+    public FenceOrder? Fence { get; init; }
+}
+
+/// <param name="OnlyIfOff">H22: a host that has power is left alone.</param>
+public sealed record FenceOrder(string Host, bool OnlyIfOff);
+
+public enum RestartOutcome
+{
+    Started,
+
+    /// <summary>The guest runs, was stopped, or is not marked any more.</summary>
+    Needless,
+
+    /// <summary>This host does not take the guest, but another one may.</summary>
+    Declined,
+
+    /// <summary>No host can start the guest yet. This is not an attempt.</summary>
+    Waits,
+
+    /// <summary>The start has failed, and counts as an attempt.</summary>
+    Failed,
+}
+
+/// <param name="Why">Why the guest was not started.</param>
+public sealed record RestartReply(RestartOutcome Outcome, string Why = "")
+{
+    /// <summary>The other hosts that have the guest's disks.</summary>
+    public IReadOnlyList<DiskHolder> Holders { get; init; } = [];
+}
+
+/// <param name="Domain">The UUID of the domain in which that host has a disk.</param>
+public sealed record DiskHolder(string Host, Guid Domain)
+{
+    /// <summary>Why the disk is not released; null if no fence was requested.</summary>
+    public string? Why { get; init; }
+}
+
+/// <summary>Whether a host receives restarted guests.</summary>
+/// <param name="FreeBytes">The memory that further guests may have. It is negative on a host that is overcommitted.</param>
+/// <param name="Objection">Why the host receives no guest; null if it does.</param>
+public sealed record RestartRoomReply(long FreeBytes, string? Objection = null);

@@ -1,0 +1,102 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>Finds the other hosts that have a guest's disks, and passes the loop's order to fence one to each domain's SPM.</summary>
+sealed class HeldDisks(AttachmentService disks, DiskSources sources)
+{
+    /// <summary>Less than the SPM waits for a reply. A fence that takes longer continues, and a later round finds its result.</summary>
+    static readonly TimeSpan FenceWait = TimeSpan.FromSeconds(20);
+
+    readonly LiveHost host = disks.Host;
+    readonly Lock gate = new();
+    readonly Dictionary<FenceOrder, Task<string?>> fences = [];
+
+    public static string Advice(string holder) => $"If that host is powered off, run 'spm host confirm-dead {Shell.Word(holder)}'";
+
+    /// <summary>Covers all domains of this host. Their fences run together, so that each finds the host still off.</summary>
+    public async Task<List<DiskHolder>> AllAsync(DomainXml portable, FenceOrder? fence)
+    {
+        var nodes = (await sources.ResolveAsync(portable)).Values.Select(disk => disk.Node).Distinct();
+        var step = new DefinitionStep(DefinitionAction.Holders, "", $"{portable.Root}") { Fence = fence };
+        var replies = await Task.WhenAll(nodes.Select(async node =>
+            node is null ? await OwnAsync(portable, fence) : (await OtherDomains.AskAsync(node, step)).Holders ?? []));
+        return [.. replies.SelectMany(holders => holders)];
+    }
+
+    public async Task<IReadOnlyList<DiskHolder>> OwnAsync(DomainXml portable, FenceOrder? fence)
+    {
+        var writable = PortableXml.WritableDisks(portable).Select(disk => disk.Target).ToHashSet();
+        HashSet<int> hosts = [];
+        foreach (var disk in (await sources.OwnAsync(portable, withWriters: false)).Where(disk => writable.Contains(disk.Target)))
+        {
+            hosts.UnionWith(await host.Volumes.HoldersAsync(Guid.Parse(disk.Volume!)));
+        }
+        return await RemainingAsync(hosts, fence);
+    }
+
+    /// <returns>Those of the hosts that have not been fenced now.</returns>
+    public async Task<IReadOnlyList<DiskHolder>> RemainingAsync(IEnumerable<int> hosts, FenceOrder? fence)
+    {
+        List<DiskHolder> holders = [];
+        foreach (var id in hosts)
+        {
+            var holder = new DiskHolder((await disks.Peers.NameAsync(id)).Name ?? $"{id}", host.Membership.ControlArea.Uuid);
+            if (holder.Host != fence?.Host)
+            {
+                holders.Add(holder);
+            }
+            else if (await WhyNotFencedAsync(fence) is { } why)
+            {
+                holders.Add(holder with { Why = why });
+            }
+        }
+        return holders;
+    }
+
+    async Task<string?> WhyNotFencedAsync(FenceOrder order)
+    {
+        if (host.Volumes.AreFiles)
+        {
+            return "the file server has not revoked its locks yet";
+        }
+        Task<string?>? running;
+        lock (gate)
+        {
+            if (!fences.TryGetValue(order, out running) || running.IsCompleted)
+            {
+                fences[order] = running = FenceAsync(order);
+            }
+        }
+        try
+        {
+            return await running.WaitAsync(FenceWait, host.Clock);
+        }
+        catch (TimeoutException)
+        {
+            return $"it is being fenced. {Advice(order.Host)}";
+        }
+    }
+
+    async Task<string?> FenceAsync(FenceOrder order)
+    {
+        try
+        {
+            if (order.OnlyIfOff && host.Leader() is LeaderRoute.There there)
+            {
+                // H22: this fails for an SPM of an earlier release, which would ignore the restriction.
+                await host.PeerAt(there.Url).RestartRoomAsync();
+            }
+            await host.Spm().AskAsync(new FenceHostRequest { Host = order.Host, OnlyIfOff = order.OnlyIfOff });
+            return null;
+        }
+        catch (Exception refused) when (refused is Refusal or IOException)
+        {
+            // Only the refusal for a missing fence agent has that advice already.
+            return refused is Refusal { Code: RefusalCode.NotFound } ? refused.Message
+                : $"{refused.Message.TrimEnd('.')}. {Advice(order.Host)}";
+        }
+    }
+}

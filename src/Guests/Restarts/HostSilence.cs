@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Leases;
+using OvirtSpm.Leases.HostId;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>Tells from this node's table of host ids which members renew, are silent, or have left.</summary>
+sealed class HostSilence(LiveHost host)
+{
+    /// <summary>The last view of each host that seemed silent, and whether its sector has confirmed that.</summary>
+    readonly ConcurrentDictionary<int, (TimeSpan Since, bool IsSilent)> checks = [];
+
+    readonly ConcurrentDictionary<int, (TimeSpan Since, HostRecord? Record)> formerRecords = [];
+
+    public TimeSpan SteadyFor => host.Membership.Keeper?.SteadyFor ?? TimeSpan.Zero;
+
+    TimeSpan Now => host.Clock.GetElapsedTime(0);
+
+    IEnumerable<HostView> Views => (host.Membership.Keeper?.Hosts.Snapshot() ?? []).Where(view => view.Id < OfflineHostIds.First);
+
+    /// <summary>The names of the members that this node has recently seen renew.</summary>
+    public List<string> Renewing() =>
+    [
+        .. Views.Where(view => view.State == HostState.Live && SteadyFor > TimeSpan.Zero && !SeemsSilent(view))
+            .Select(view => host.Membership.RecordOf(view.Id, view.Generation)?.Name).OfType<string>(),
+    ];
+
+    /// <summary>Reads the storage only for a host that has just joined or fallen silent.</summary>
+    /// <returns>The members, and a text that changes whenever one of them joins, leaves or falls silent.</returns>
+    public async Task<(List<HostStanding> Hosts, string Signature)> ReadAsync()
+    {
+        List<HostStanding> hosts = [];
+        List<string> signature = [];
+        foreach (var view in Views)
+        {
+            var presence = await PresenceOfAsync(view);
+            signature.Add($"{view.Id} {view.Generation} {presence}");
+            if (await RecordOfAsync(view) is { Url.Length: > 0 } record)
+            {
+                hosts.Add(new(view.Id, record.Name, record.Url, presence)
+                {
+                    IsSeen = IsSeen(view), IsInMaintenance = record.Maintenance,
+                    CanBeCutOff = host.Volumes.AreFiles || host.Volumes.Claims.CanFence(record),
+                });
+            }
+        }
+        return (hosts, string.Join(',', signature));
+    }
+
+    /// <summary>A host that has died while it joined has only the record of its former generation.</summary>
+    async Task<HostRecord?> RecordOfAsync(HostView view)
+    {
+        if (host.Membership.RecordOf(view.Id, view.Generation) is { } current)
+        {
+            return current;
+        }
+        if (!formerRecords.TryGetValue(view.Id, out var former) || former.Since != view.Since)
+        {
+            formerRecords[view.Id] = former = (view.Since, await host.Membership.ReadRecordAsync(view.Id));
+        }
+        return former.Record;
+    }
+
+    bool SeemsSilent(HostView view)
+    {
+        var ioTimeout = new[] { view.IoTimeout, host.Membership.Timing.IoTimeout }.Max();
+        return view.Id != host.Id && Now - view.Since > LeaseTiming.CloneWatchTime(ioTimeout);
+    }
+
+    async Task<Presence> PresenceOfAsync(HostView view)
+    {
+        if (view.State == HostState.Free)
+        {
+            return Presence.Left;
+        }
+        if (view.State == HostState.Unreadable || !SeemsSilent(view))
+        {
+            return Presence.Renewing;
+        }
+        // The table is read only at each renewal, so it can miss a renewal of the other host.
+        if (!checks.TryGetValue(view.Id, out var check) || check.Since != view.Since)
+        {
+            checks[view.Id] = check = (view.Since, await host.Membership.IsUnchangedAsync(view));
+        }
+        return check.IsSilent ? Presence.Silent : Presence.Renewing;
+    }
+
+    /// <summary>H21: the first read after an outage also shows what the host wrote before it, so that read does not count.</summary>
+    bool IsSeen(HostView view) => host.Membership.Keeper!.Hosts.HasChanged(view.Id)
+        && SteadyFor - (Now - view.Since) > host.Membership.Timing.RenewalInterval;
+}

@@ -1,0 +1,66 @@
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>Warns beforehand if marked guests could not be restarted.</summary>
+sealed class ReadinessWatch(LiveHost host, DefinitionStore store, RestartSurvey survey, HostRoom room)
+{
+    /// <summary>A node that restarts is away for less than this, and causes no warning.</summary>
+    static readonly TimeSpan Absence = TimeSpan.FromMinutes(5);
+
+    Dictionary<int, long> absentSince = [];
+
+    /// <summary>The URL of the last SPM that was found to restart guests.</summary>
+    string? capableSpm;
+
+    public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
+
+    public async Task StepAsync()
+    {
+        var ofPool = host.Leader() switch
+        {
+            LeaderRoute.Here => await CheckPoolAsync(),
+            LeaderRoute.There there => await CheckSpmAsync(there.Url),
+            _ => [],
+        };
+        string[] ofHost = room.Rival is { } rival
+            ? [$"\"restartGuests\" has no effect on '{host.Membership.Identity.Name}', because {rival}. Remove that setting"] : [];
+        var warning = new WarningReply(WarningReply.Care, "") { Code = ProblemCode.RestartUnready };
+        Warnings = [.. ofPool.Concat(ofHost).Select(text => warning with { Text = text })];
+    }
+
+    async Task<IReadOnlyList<string>> CheckPoolAsync()
+    {
+        if (await survey.ReadForReadinessAsync() is not { } site)
+        {
+            return [];
+        }
+        var now = host.Clock.GetTimestamp();
+        absentSince = site.Hosts.Where(member => member.Room is null)
+            .ToDictionary(member => member.Id, member => absentSince.GetValueOrDefault(member.Id, now));
+        // Until then, such a host is presumed to have room for all guests.
+        HostStanding Presumed(HostStanding member) =>
+            absentSince.TryGetValue(member.Id, out var since) && host.Clock.GetElapsedTime(since) < Absence
+                ? member with { Presence = Presence.Renewing, Room = new(long.MaxValue) } : member;
+        return [.. RestartReadiness.Of(site with { Hosts = [.. site.Hosts.Select(Presumed)] })];
+    }
+
+    async Task<IReadOnlyList<string>> CheckSpmAsync(string url)
+    {
+        if (url == capableSpm || !store.Seen.Any(guest => RestartMark.IsIn(guest.Record)))
+        {
+            return [];
+        }
+        try
+        {
+            await host.PeerAt(url).RestartRoomAsync();
+            capableSpm = url;
+            return [];
+        }
+        catch (Refusal earlier) when (earlier.IsUnknownRoute)
+        {
+            return ["the SPM runs a release that restarts no guests. Upgrade it, or move the role with 'spm host handover'"];
+        }
+    }
+}

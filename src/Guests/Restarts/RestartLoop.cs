@@ -1,0 +1,94 @@
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>The SPM's search for guests that are down. It restarts the marked ones, and reports the others.</summary>
+/// <remarks>Only a change of a host interrupts a guest, so an idle pool is not surveyed.</remarks>
+sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey survey)
+{
+    static readonly TimeSpan Urgent = TimeSpan.FromSeconds(2), Usual = TimeSpan.FromSeconds(15), Idle = TimeSpan.FromMinutes(10);
+
+    /// <summary>A fence, the revocation of NFS locks, or a rebooted host's release of its disks follows within this time.</summary>
+    static readonly TimeSpan Aftermath = TimeSpan.FromMinutes(3);
+
+    /// <summary>When each run was first found down.</summary>
+    Dictionary<Guid, long> downSince = [];
+    List<WaitingGuest> waiting = [];
+    string? signature;
+    long changedAt, surveyedAt;
+    bool hasOpenRuns;
+
+    public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
+
+    /// <summary>Call this every second.</summary>
+    public async Task StepAsync()
+    {
+        if (host.Leader() is not LeaderRoute.Here)
+        {
+            (signature, downSince, waiting, Warnings) = (null, [], [], []);
+            return;
+        }
+        if (silence.SteadyFor == TimeSpan.Zero)
+        {
+            // While the SPM's own storage fails, every host seems silent.
+            return;
+        }
+        var (_, current) = await silence.ReadAsync();
+        if (current != signature)
+        {
+            (signature, changedAt, hasOpenRuns) = (current, host.Clock.GetTimestamp(), true);
+        }
+        else if (host.Clock.GetElapsedTime(surveyedAt) < Interval())
+        {
+            return;
+        }
+        try
+        {
+            await RunRoundAsync();
+        }
+        finally
+        {
+            surveyedAt = host.Clock.GetTimestamp();
+        }
+    }
+
+    static WarningReply WarningOf(WaitingGuest guest)
+    {
+        var run = guest.Run;
+        var text = run.IsMarked
+            ? $"guest '{run.Name}' is down after a failure of '{run.Host}', and is not restarted now: {guest.Why!.TrimEnd('.')}"
+            : $"guest '{run.Name}' was interrupted by a failure of '{run.Host}', and is still off";
+        var needsStart = !run.IsMarked || RestartAttempt.AreExhausted(run.Attempts);
+        var advice = needsStart ? $". Start it with 'spm guest start {Shell.Word(run.Name)}'" : "";
+        return new(run.IsMarked ? WarningReply.Bad : WarningReply.Care, text + advice)
+        {
+            Code = ProblemCode.GuestInterrupted, Guest = run.Name,
+        };
+    }
+
+    TimeSpan Interval()
+    {
+        var isAftermath = host.Clock.GetElapsedTime(changedAt) < Aftermath;
+        if (waiting is [])
+        {
+            return isAftermath && hasOpenRuns ? Usual : Idle;
+        }
+        return isAftermath && waiting.Exists(guest => guest.Run.IsMarked) ? Urgent : Usual;
+    }
+
+    async Task RunRoundAsync()
+    {
+        var began = host.Clock.GetTimestamp();
+        var site = await survey.ReadAsync();
+        hasOpenRuns = site.Runs.Count > 0;
+        using var round = new RestartRound(
+            site, survey.NodeOf, run => host.Clock.GetElapsedTime(downSince.GetValueOrDefault(run.Id, began)));
+        waiting = await round.RunAsync();
+        // The records and the disks are not read at one instant, so a guest that has just stopped can seem down once.
+        var confirmed = waiting.Where(guest => guest.Why is not null && downSince.ContainsKey(guest.Run.Id));
+        Warnings = [.. confirmed.Select(WarningOf)];
+        var runs = waiting.Select(guest => guest.Run.Id).Distinct();
+        downSince = runs.ToDictionary(run => run, run => downSince.GetValueOrDefault(run, began));
+    }
+}

@@ -1,0 +1,189 @@
+using OvirtSpm.Guests.Tests.Model;
+
+namespace OvirtSpm.Guests.Tests.Restarts;
+
+/// <summary>What becomes of a guest in each kind of failure. The I/O timeout is 1 s.</summary>
+public sealed class RestartTests
+{
+    [Fact]
+    public void The_guest_of_a_host_that_is_off_restarts_on_the_other_one_and_an_event_says_why()
+    {
+        using var model = new RestartModel();
+
+        model.Home.PowerOff();
+        model.Pass(8);
+
+        Assert.Equal(["host1"], model.RunsOn);
+        Assert.Equal(["host2"], model.Fenced);
+        Assert.Equal(
+            ["guest 'vm' was restarted on 'host1' after a failure of 'host2' (attempt 1 of 3)"],
+            model.World.Events.Of(EventKind.GuestRestarted));
+        Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+    }
+
+    [Fact]
+    public void The_guest_of_the_SPM_is_restarted_by_its_successor()
+    {
+        using var model = new RestartModel();
+        model.Site.Stop(model.Home);
+        model.Start(model.Other);
+
+        model.Other.PowerOff();
+        model.Pass(30);
+
+        Assert.Equal(["host2"], model.RunsOn);
+    }
+
+    [Fact]
+    public void A_host_that_hangs_is_fenced_only_once_its_host_id_has_expired()
+    {
+        using var model = new RestartModel();
+
+        model.Home.StopNode();
+        model.Home.IsCutOff = true;
+        model.Pass(6);
+        Assert.Empty(model.Fenced);
+        model.Pass(10);
+
+        Assert.Equal(["host1"], model.RunsOn);
+    }
+
+    [Fact]
+    public void A_host_that_reboots_gets_its_guest_back_without_a_fence()
+    {
+        using var model = new RestartModel();
+
+        model.Home.PowerOff();
+        model.Home.PowerOn();
+        model.Pass(40);
+
+        Assert.Equal(["host2"], model.RunsOn);
+        Assert.Empty(model.Fenced);
+    }
+
+    [Fact]
+    public void An_unmarked_guest_stays_off_and_is_reported_until_it_is_started()
+    {
+        using var model = new RestartModel(isMarked: false);
+
+        model.Home.PowerOff();
+        model.Pass(60);
+        Assert.Empty(model.Fenced);
+        model.Home.PowerOn();
+        model.Pass(60);
+        Assert.Empty(model.RunsOn);
+        Assert.Contains("'spm guest start vm'", model.WhyDown());
+
+        model.Start(model.Home);
+        model.Pass(20);
+        Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+    }
+
+    [Fact]
+    public void Without_an_answer_of_the_controller_the_guest_waits_for_the_advised_confirmation()
+    {
+        using var model = new RestartModel();
+        model.World.Power!.IsReachable = false;
+
+        model.Home.PowerOff();
+        model.Pass(30);
+        Assert.Contains("'spm host confirm-dead host2'", model.WhyDown());
+        Assert.Equal(WarningReply.Bad, model.Warnings(ProblemCode.GuestInterrupted)[0].Level);
+        model.World.Await(model.Other.CallAsync(node => node.Hosts.ConfirmDeadAsync("host2", new("host2"))));
+        model.Pass(5);
+
+        Assert.Equal(["host1"], model.RunsOn);
+        Assert.Single(model.Site.Stored()!.Restarts!);
+    }
+
+    [Fact]
+    public void A_failed_start_leaves_the_guest_interrupted_on_its_former_host()
+    {
+        using var model = new RestartModel(isMarked: false);
+        var before = model.Site.Stored()!;
+        model.Home.PowerOff();
+        model.Pass(10);
+
+        model.StartsFail = true;
+        Assert.Throws<Refusal>(() => model.Start(model.Other));
+
+        var after = model.Site.Stored()!;
+        Assert.Equal((true, "host2", before.Run), (after.IsRunning, after.Host, after.Run));
+        model.StartsFail = false;
+        model.Start(model.Other);
+        model.Site.Stop(model.Other);
+        Assert.Equal((false, "host1"), (model.Site.Stored()!.IsRunning, model.Site.Stored()!.Host));
+    }
+
+    [Fact]
+    public void The_mark_changes_from_any_host_keeps_the_revision_and_outlasts_a_registration()
+    {
+        using var model = new RestartModel();
+        var revision = model.Site.Stored()!.Revision;
+        model.Other.Libvirt.IsReachable = false;
+
+        Assert.Equal((null, revision), (model.Mark(model.Other, false).Restart, model.Site.Stored()!.Revision));
+        Assert.Null(model.Site.Step(model.Home, DefinitionAction.Register).Guest!.Restart);
+        Assert.True(model.Mark(model.Other, true).Restart);
+        var withoutMark = GuestSite.Xml("edited", GuestSite.Disks[0]);
+
+        Assert.True(model.Site.Step(model.Home, DefinitionAction.Register, withoutMark).Guest!.Restart);
+    }
+
+    [Theory]
+    [InlineData("split")]
+    [InlineData("node")]
+    [InlineData("upgrade")]
+    [InlineData("storage")]
+    [InlineData("array")]
+    public void H20_no_host_is_fenced_while_its_guests_may_run(string failure)
+    {
+        using var model = new RestartModel();
+        var (home, other) = (model.Home, model.Other);
+
+        home.IsCutOff = failure == "split";
+        home.HasLostStorage = failure is "storage" or "array";
+        other.HasLostStorage = failure == "array";
+        if (failure is "node" or "upgrade")
+        {
+            home.StopNode();
+        }
+        if (failure == "upgrade")
+        {
+            home.Start();
+        }
+        model.Pass(60);
+        // The paths of the guest's host return last.
+        other.HasLostStorage = false;
+        model.Pass(failure == "array" ? 700 : 60);
+
+        Assert.Empty(model.Fenced);
+        Assert.Equal(["host2"], model.Starts);
+        Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+    }
+
+    [Fact]
+    public void H20_a_host_that_renews_in_another_domain_is_not_fenced()
+    {
+        using var model = new RestartModel();
+        model.Other.OtherDomain = step => new(Names: step.Action == DefinitionAction.Renewing ? ["host2"] : null);
+
+        (model.Home.IsCutOff, model.Home.HasLostStorage) = (true, true);
+        model.Pass(60);
+
+        Assert.Empty(model.Fenced);
+    }
+
+    [Fact]
+    public void H20_a_host_in_maintenance_is_not_fenced()
+    {
+        using var model = new RestartModel();
+        model.SetMaintenance(model.Home);
+
+        model.Home.PowerOff();
+        model.Pass(60);
+
+        Assert.Empty(model.Fenced);
+        Assert.Contains("maintenance mode. If that host is powered off, run 'spm host confirm-dead host2'", model.WhyDown());
+    }
+}
