@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
+using OvirtSpm.Guests.References;
 using TimeZoneConverter;
 using static OvirtSpm.SpmNode.Ovirt.Markup;
 
@@ -43,6 +44,7 @@ sealed class GuestXml(VmReview review, TargetHost host)
         return Tag("domain", With("type", host.HasKvm ? "kvm" : "qemu"),
             Tag("name", vm.Name),
             Tag("uuid", vm.Id),
+            vm.Content.Flag("AutoStartup") == true ? Tag("metadata", MetadataEntries.Create(MetadataEntries.Restart, "")) : null,
             vm.Content.Field("Description") is not "" and var description ? Tag("description", description) : null,
             Tag("memory", With("unit", "MiB"), vm.ItemsOf(OvirtVm.Memory).First().Number("VirtualQuantity")),
             Tag("vcpu", sockets * cores * threads),

@@ -35,7 +35,6 @@ static class VmLimits
         bool Has(string field) => vm.Content.Field(field) != "";
         var dropped = Those(
             (vm.Snapshots.Any(snapshot => snapshot.Field("Memory") != ""), "saved memory"),
-            (vm.Content.Flag("AutoStartup") == true, "high availability"),
             (Has("LeaseDomainId"), "the VM lease"),
             ((vm.Section("AffinityGroups") ?? vm.Section("AffinityLabels")) is not null, "affinity"),
             (Has("DedicatedVmForVds") || Has("CpuPinning") || vm.Content.Number("CpuPinningPolicy") > 0, "host and CPU pinning"),

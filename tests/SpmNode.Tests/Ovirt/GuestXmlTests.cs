@@ -37,6 +37,13 @@ public sealed class GuestXmlTests
     public void A_setting_is_translated(string setting, string value, string path, string expected) =>
         Assert.Equal(expected, Values(plain with { Settings = $"<{setting}>{value}</{setting}>" }, path));
 
+    [Theory]
+    [InlineData("true", "highly available")]
+    [InlineData("false", "")]
+    public void High_availability_becomes_the_mark_for_restarts(string flag, string expected) => Assert.Equal(expected, Values(
+        plain with { Settings = $"<AutoStartup>{flag}</AutoStartup><Description>highly available</Description>" },
+        "description[../metadata/*[local-name()='restart' and namespace-uri()='urn:ovirt-spm:restart']]"));
+
     [Fact]
     public void Disks_are_in_the_engines_order_with_their_serials_and_distinct_addresses()
     {
