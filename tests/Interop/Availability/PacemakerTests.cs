@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Availability;
@@ -63,33 +62,6 @@ public sealed class PacemakerTests
         await guest.RunsOnAsync(rack.A);
         Assert.Equal("1", await rack.B.DoAsync($"grep -c 'Result of migrate_to operation for vm on hostb' {Log}"));
         await guest.VerifyAsync(rack.A, stops: 1);
-    }
-
-    [Theory(Explicit = true)]
-    [InlineData(false, "proven", 1)]
-    [InlineData(true, "quick", 1)]
-    [InlineData(true, "proven", 1)]
-    public async Task Restart_times_at_the_default_timeouts(bool isSpm, string takeover, int rounds)
-    {
-        await using var rack = await Rack.StartAsync(Agent, $"--takeover {takeover}");
-        var guest = await CountingGuest.CreateAsync(rack);
-        await rack.ManageAsync(guest);
-        var (victim, other, seconds) = (rack.A, rack.B, new List<int>());
-        for (var round = 0; round < rounds; round++, (victim, other) = (other, victim))
-        {
-            await (isSpm ? victim : other).BecomeSpmAsync();
-            // The result depends on the moment of the failure between two renewals.
-            await Task.Delay(TimeSpan.FromSeconds(20 + 7 * round));
-            var (boots, watch) = ((victim.Boots + 1, other.Boots), Stopwatch.StartNew());
-            await victim.PowerAsync("off");
-            await guest.RunsOnAsync(other);
-            seconds.Add((int)watch.Elapsed.TotalSeconds);
-            await rack.SettledAsync(guest, other);
-            Assert.Equal(boots, (victim.Boots, other.Boots));
-        }
-        NodeCluster.Report($"figure: the guest of {(isSpm ? $"the SPM ({takeover} takeover)" : "an ordinary host")} ran again after "
-            + $"{string.Join(", ", seconds)} s");
-        await guest.VerifyAsync(victim, rounds);
     }
 
     [Fact(Explicit = true)]

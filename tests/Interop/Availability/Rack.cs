@@ -21,7 +21,10 @@ sealed class Rack : IAsyncDisposable
 
     /// <param name="agent">The agent in the default fence file. With <c>fence_pacemaker</c>, the hosts run Pacemaker.</param>
     /// <param name="next">The kind of a second domain.</param>
-    public static async Task<Rack> StartAsync(string? agent, string options = ShortTimeouts, string? next = null)
+    /// <param name="restarts">The hosts receive restarted guests.</param>
+    /// <param name="kind">The kind of the first domain.</param>
+    public static async Task<Rack> StartAsync(
+        string? agent, string options = ShortTimeouts, string? next = null, bool restarts = false, string kind = "block")
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
         foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm", "chattr" })
@@ -31,7 +34,8 @@ sealed class Rack : IAsyncDisposable
         var rack = new Rack();
         try
         {
-            await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), next);
+            rack.SetFlag("restarts", restarts);
+            await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), kind, next);
             return rack;
         }
         catch
@@ -120,10 +124,10 @@ sealed class Rack : IAsyncDisposable
         Environment = { ["RACK"] = Folder, ["SPM"] = CliSpm.Program },
     })!;
 
-    async Task BootAsync(string? agent, string[] options, string? next)
+    async Task BootAsync(string? agent, string[] options, string kind, string? next)
     {
         SetFlag("cluster", agent == "fence_pacemaker");
-        await DoAsync(["create", "main", "block", .. options]);
+        await DoAsync(["create", "main", kind, .. options]);
         await (next is null ? Task.CompletedTask : DoAsync(["create", "next", next, .. options]));
         foreach (var host in new[] { B, A })
         {

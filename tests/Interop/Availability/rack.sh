@@ -39,9 +39,13 @@ switch() {
 serve() { exec unshare -n "$self" switch >"$RACK/switch.log" 2>&1; }
 
 # The power agent. With the file 'lies', it only claims a power-off. With 'late', the host reboots, and the reply waits for its removal.
+# With 'dead-controller', it answers only as the agent of an outlet.
 agent() {
-    local name value action=metadata host=''
-    while IFS='=' read -r name value; do case $name in action) action=$value ;; port | plug) host=$value ;; esac; done
+    local name value action=metadata host='' outlet=''
+    while IFS='=' read -r name value; do
+        case $name in action) action=$value ;; port | plug) host=$value ;; outlet) outlet=$value ;; esac
+    done
+    [[ ! -e $RACK/dead-controller || -n $outlet || $action == metadata ]] || exit 1
     case $action in
         on) rm -f "$RACK/$host/claimed"; power "$host" on ;;
         off)
@@ -127,6 +131,7 @@ install_host() {
     printf '%s\n' 'auth_unix_rw = "none"' 'auth_tcp = "none"' 'listen_tls = 0' 'listen_tcp = 1' \
         "host_uuid = \"$(cat /proc/sys/kernel/random/uuid)\"" >etc/libvirt/libvirtd.conf
     echo "{\"lun\":\"$RACK/main\",\"hostId\":$(number "$1"),\"listen\":\"192.0.2.$(number "$1"):7400\"}" >etc/spm/node.json
+    [[ ! -e $RACK/restarts ]] || sed -i 's/^{/{"restartGuests": true,/' etc/spm/node.json
     # The token timeout is long, so that a busy machine gets no host fenced.
     tr ';' '\n' >etc/corosync/corosync.conf <<-END
 	totem {;version: 2;cluster_name: rack;transport: udpu;token: 10000;consensus: 3000;}
