@@ -42,7 +42,7 @@ static class NodeSocket
         try
         {
             // The timeout starts only after the connect call has been issued.
-            await socket.ConnectAsync(node, stop).AsTask().WaitAsync(AnswerLimit, stop);
+            await WaitForAnswerAsync(socket, socket.ConnectAsync(node, stop).AsTask(), AnswerLimit, stop);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch
@@ -50,5 +50,26 @@ static class NodeSocket
             socket.Dispose();
             throw;
         }
+    }
+
+    /// <summary>R32: an overloaded process may notice the timeout before the connection, which is no failure of the other host.</summary>
+    internal static async Task WaitForAnswerAsync(Socket socket, Task connecting, TimeSpan limit, CancellationToken stop)
+    {
+        try
+        {
+            await connecting.WaitAsync(limit, stop);
+        }
+        catch (TimeoutException) when (socket.ProtocolType == ProtocolType.Tcp && IsEstablished(socket))
+        {
+            await connecting;
+        }
+    }
+
+    static bool IsEstablished(Socket socket)
+    {
+        // The state is the first byte of struct tcp_info.
+        const int TcpInfo = 11, Established = 1;
+        Span<byte> state = stackalloc byte[1];
+        return socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpInfo, state) == 1 && state[0] == Established;
     }
 }
