@@ -15,8 +15,18 @@ public sealed class HealingTests
         Assert.Empty(Down(seconds: 0, awaitsRemoval: true));
         Assert.Empty(Down(seconds: 14, awaitsRemoval: true));
         Assert.Equal([CutOff], Down(seconds: 15, awaitsRemoval: true));
+        Assert.Equal([CutOff, Slow], Down(seconds: 30, awaitsRemoval: true));
         Assert.Equal([CutOff], Down(seconds: 600, awaitsRemoval: false));
-        Assert.Equal([CutOff, Slow], Down(seconds: 600, awaitsRemoval: true));
+    }
+
+    /// A host behind a firewall had accused eight others. When it joined again, all of them had to restart their messaging.
+    [Fact]
+    public void A_member_that_gossip_has_long_accused_is_not_downed_before_a_removal_has_had_time_to_complete()
+    {
+        Down(seconds: 0, awaitsRemoval: false);
+        Assert.DoesNotContain(Slow, Down(seconds: 90, awaitsRemoval: true));
+        Assert.DoesNotContain(Slow, Down(seconds: 104, awaitsRemoval: true));
+        Assert.Contains(Slow, Down(seconds: 105, awaitsRemoval: true));
     }
 
     [Fact]
