@@ -60,6 +60,7 @@ static class NodeWarnings
                 + "check its power, and the network between the two";
             warnings.Add(new WarningReply(Care, text) { Code = ProblemCode.Unreachable, HostId = host });
         }
+        Add(ProblemCode.Node, Care, node.Messages?.Problem);
         warnings.AddRange(starved);
         Add(ProblemCode.Unreachable, Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
         Add(ProblemCode.Node, Note, node.RemoteAuth?.Problem);

@@ -27,6 +27,9 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     /// <summary>Null while no actor system is running; requests then use HTTP.</summary>
     public MeshSystem? System => system;
 
+    /// <summary>The port that this host listens on for messages.</summary>
+    public int Port => port;
+
     TimeSpan Now => clock.GetElapsedTime(0);
 
     /// <summary>Checks this host's membership and acts on it. Called twice a second.</summary>

@@ -26,6 +26,7 @@ sealed class MeshService(
 
     readonly Dictionary<HostGeneration, TimeSpan> watchedFrom = [];
     readonly NetworkReports reports = new();
+    readonly MessageOutage outage = new(directory, directory.DisplayName, log);
     readonly KeyChange rekeying = new(key, KeyPropagationPolls * recordsPace, clock);
     volatile NetworkView? view;
     Dictionary<int, HostGeneration> watched = [];
@@ -45,6 +46,9 @@ sealed class MeshService(
 
     /// <inheritdoc cref="IPeerMessages.Reaches"/>
     public IReadOnlyDictionary<int, bool> Reaches { get; private set; } = new Dictionary<int, bool>();
+
+    /// <inheritdoc cref="IPeerMessages.Problem"/>
+    public string? Problem => outage.Problem;
 
     /// <inheritdoc cref="IPeerMessages.RekeyAsync"/>
     public Task RekeyAsync() => directory.Self is null
@@ -126,6 +130,7 @@ sealed class MeshService(
         // The probes go on while the actor system restarts, so that a host that is cut off stays reported.
         var system = mesh.System;
         var seen = view = Observe(system);
+        outage.Step(Time, SpmWithoutMessages(system), mesh.Port);
         if (system is null)
         {
             return;
@@ -144,7 +149,21 @@ sealed class MeshService(
         }
     }
 
-    void Forget() => (view, Reaches) = (null, new Dictionary<int, bool>());
+    void Forget()
+    {
+        (view, Reaches) = (null, new Dictionary<int, bool>());
+        outage.Forget();
+    }
+
+    /// <returns>The SPM, if requests to it fall back to HTTP although it accepts messages and no probe of it has failed.</returns>
+    Peer? SpmWithoutMessages(MeshSystem? system)
+    {
+        if (directory.Spm is not { } spm || spm == directory.Self || Probes.HasFailed(spm.Host))
+        {
+            return null;
+        }
+        return directory.Find(spm) is { } peer && system?.Reaches(peer) != true ? peer : null;
+    }
 
     /// <summary>Sends an extend for a nonexistent volume, so that the code path is JIT-compiled before a guest needs it.</summary>
     void WarmUp(MeshSystem system)
@@ -169,7 +188,7 @@ sealed class MeshService(
             searched.Polls++;
             return true;
         }
-        var needsFreshReports = spm == directory.Self || view is { } seen && seen.Reached < seen.Others;
+        var needsFreshReports = NetworkView.NeedsReports(spm == directory.Self, Probes.Answering, view?.Others ?? 0);
         return readAt is not { } at || Time - at >= (needsFreshReports ? NetworkView.ReadEvery : recordsPace);
     }
 

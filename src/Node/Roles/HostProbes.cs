@@ -27,10 +27,16 @@ enum ProbeResult
 }
 
 /// <summary>R32: decides by direct probes which hosts this one reaches. Hints only start probes, so a healthy pool makes none.</summary>
-/// <remarks>A probe that is not answered at once starts one for every host, because a sample may show only a part of a split.</remarks>
+/// <remarks>
+/// A probe that is not answered at once starts one for every host, because a sample may show only a part of a split. While nothing changes,
+/// only the SPM keeps probing all suspects. The other hosts take a few at a time, or the pool's probes would grow with its size squared.
+/// </remarks>
 /// <param name="probe">Connects to a host's API port. If the flag is set, that host must also connect back.</param>
 sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
 {
+    /// <summary>How many probes a host other than the SPM starts in one step, apart from those that a change calls for.</summary>
+    const int RoutineProbesPerStep = 2;
+
     static readonly TimeSpan MissedInterval = TimeSpan.FromSeconds(2), DoubtedInterval = TimeSpan.FromSeconds(5);
 
     readonly Dictionary<int, Probed> hosts = [];
@@ -59,11 +65,18 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
         {
             hosts.Remove(gone);
         }
+        var failed = hosts.Values.Where(host => host.Result == ProbeResult.Failed).ToList();
         foreach (var (id, hint) in hints)
         {
             var host = hosts.TryGetValue(id, out var known) ? known : hosts[id] = new Probed();
+            host.IsUrgent |= hint != host.Hint && hint == (host.Result == ProbeResult.Failed ? HostHint.Answering : HostHint.Missed);
             host.Hint = hint;
             needsSurvey |= host.TakeResult() && !(host.StartedAt <= surveyedAt);
+        }
+        // One host that answers again may be the first of a whole side.
+        if (failed.RemoveAll(host => host.Result != ProbeResult.Failed) > 0)
+        {
+            failed.ForEach(host => host.IsUrgent = true);
         }
         // A firewall may block only the connections to the SPM. Every host must then connect back.
         var hasOneWayHost = hosts.Values.Any(host => host is { Result: ProbeResult.OneWay, Hint: HostHint.Missed });
@@ -75,9 +88,15 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
         {
             (surveyedAt, needsSurvey) = (now, false);
         }
-        foreach (var (id, host) in hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now))))
+        var due = hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now))).OrderBy(one => one.Value.StartedAt);
+        var routine = 0;
+        foreach (var (id, host) in due)
         {
-            (host.Running, host.StartedAt) = (probe(id, isSpm && (hasOneWayHost || host.Hint == HostHint.Missed)), now);
+            if (surveys || isSpm || host.IsUrgent || ++routine <= RoutineProbesPerStep)
+            {
+                (host.StartedAt, host.IsUrgent) = (now, false);
+                host.Running = probe(id, isSpm && (hasOneWayHost || host.Hint == HostHint.Missed));
+            }
         }
     }
 
@@ -90,6 +109,9 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
         public Task<ProbeResult>? Running { get; set; }
 
         public TimeSpan? StartedAt { get; set; }
+
+        /// <summary>Something has changed since the last probe, so the next one does not wait for its turn.</summary>
+        public bool IsUrgent { get; set; }
 
         /// <summary>The running probe was started by an earlier step.</summary>
         public bool IsOverdue { get; private set; }

@@ -6,6 +6,9 @@ interface IPeerMessages : INetworkView
     /// <summary>For the host id of each other live host, false if its last probe has failed.</summary>
     IReadOnlyDictionary<int, bool> Reaches { get; }
 
+    /// <summary>A warning for the operator if messages to the SPM have long been falling back to HTTP; null otherwise.</summary>
+    string? Problem { get; }
+
     /// <summary>Authenticates the pool's hosts by their keys.</summary>
     IMembers Members { get; }
 

@@ -15,11 +15,15 @@ sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
     /// </summary>
     public static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often the SPM, and any host that cannot reach another, read the reports.</summary>
+    /// <summary>How often a host reads the reports while it <see cref="NeedsReports"/>.</summary>
     public static readonly TimeSpan ReadEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>Older reports are ignored. The limit covers two publication intervals.</summary>
     public static readonly TimeSpan MaxReportAge = TimeSpan.FromSeconds(7);
+
+    /// <summary>The reports matter only to a host that may be isolated. The SPM must have read them before it finds that out.</summary>
+    /// <param name="answering">See <see cref="HostProbes.Answering"/>.</param>
+    public static bool NeedsReports(bool isSpm, int answering, int others) => isSpm || 2 * answering < others;
 
     public static NetworkView Of(IReadOnlyCollection<SeenHost> others) => new(
         others.Count, others.Count(other => other.IsReached),

@@ -26,6 +26,8 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public IReadOnlyDictionary<int, bool> Reaches => mesh.Reaches;
 
+    public string? Problem => mesh.Problem;
+
     public Task<bool[]> ProbeAsync() => mesh.ProbeAsync();
 
     public Task RekeyAsync() => mesh.RekeyAsync();

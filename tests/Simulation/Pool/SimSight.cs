@@ -95,7 +95,8 @@ internal sealed class SimSight : INetworkView
             world.Scheduler.After(TimeSpan.FromMilliseconds(1 + world.Choice.Pick(500, "said after")), () => host.Reaches = (host.Reaches.Sequence + 1, reached));
         }
 
-        if (now - readAt < (host.HasTerm || misses ? NetworkView.ReadEvery : TimeSpan.FromSeconds(10)))
+        var needsReports = NetworkView.NeedsReports(host.HasTerm, reached, Living.Count);
+        if (now - readAt < (needsReports ? NetworkView.ReadEvery : TimeSpan.FromSeconds(10)))
         {
             return;
         }

@@ -37,6 +37,12 @@ sealed class SplitModel
 
     public int Probes { get; private set; }
 
+    /// <summary>The hosts that read all reports from the storage each second.</summary>
+    public int Readers => hosts.Count(host => host.NeedsReports);
+
+    /// <summary>The pairs in which the first host now calls the second unreachable.</summary>
+    public int FailedPairs => hosts.Sum(host => host.Failed);
+
     /// <summary>How long after the last change of the network the SPM has stepped down; null if it has not.</summary>
     public TimeSpan? SteppedDownAfter { get; private set; }
 
@@ -99,6 +105,10 @@ sealed class SplitModel
 
         /// <summary>The members that this host's gossip calls unreachable.</summary>
         public HashSet<int> Rumors { get; } = [];
+
+        public bool NeedsReports => NetworkView.NeedsReports(isSpm: id == 0, probes.Answering, hints.Count);
+
+        public int Failed => Others.Count(probes.HasFailed);
 
         IEnumerable<int> Others => Enumerable.Range(0, model.hosts.Length).Where(other => other != id);
 

@@ -69,7 +69,29 @@ public sealed class SplitTests
         model.Run(seconds: 4);
 
         Assert.Empty(model.Accusations);
-        Assert.InRange(model.Probes, 0, hosts * (hosts - 1));
+        Assert.InRange(model.Probes, 0, 4 * 5 * hosts);
+    }
+
+    [Theory]
+    [MemberData(nameof(Sizes))]
+    public void The_requests_of_a_lasting_split_grow_only_with_the_hosts_and_its_repair_takes_one_round_of_probes(int hosts)
+    {
+        var (model, apart) = (new SplitModel(hosts, seed: 1), hosts / 3);
+        var pairs = 2 * apart * (hosts - apart);
+        model.Split(host => host < hosts - apart ? 0 : 1);
+        model.Run(seconds: 16);
+        Assert.Equal(pairs, model.FailedPairs);
+
+        var before = model.Probes;
+        model.Run(seconds: 4);
+        Assert.InRange((model.Probes - before) / 4, 1, 5 * hosts);
+        Assert.Equal(1 + apart, model.Readers);
+
+        before = model.Probes;
+        model.Split(_ => 0);
+        model.Run(seconds: 4);
+        Assert.Equal((0, 1), (model.FailedPairs, model.Readers));
+        Assert.InRange(model.Probes - before, pairs, pairs + 4 * 5 * hosts);
     }
 
     static IEnumerable<int> SeedsFor(int hosts) => Enumerable.Range(1, Math.Max(1, 240 / hosts));
