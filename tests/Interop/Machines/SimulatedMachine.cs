@@ -91,6 +91,15 @@ sealed class SimulatedMachine : IAsyncDisposable
         }
     }
 
+    /// <summary>On a switch: separates the machines at these ports from all others. No ports undo the split.</summary>
+    public async Task SplitAsync(params IEnumerable<int> ports) => (await TypeAsync($$"""
+        [ -n "$(ip -o link show type bridge | grep island)" ] || ip link add island up type bridge
+        {
+            ip -o link show master island | sed -E 's/^[0-9]+: (port[0-9]+).*/link set \1 master br0/'
+            for port in {{string.Join(' ', ports)}}; do echo "link set port$port master island"; done
+        } | ip -batch -
+        """)).Succeeded();
+
     /// <summary>Pulls its cable, or puts it back.</summary>
     public Task PlugAsync(bool isIn) => LinkAsync("link", "set", "eth0", isIn ? "up" : "down");
 
@@ -113,6 +122,9 @@ sealed class SimulatedMachine : IAsyncDisposable
         nodes.Add(Start("nsenter", Inside($"{line} > '{LogPath}' 2>&1")));
         await SaysAsync("held, generation");
     }
+
+    /// <summary>Starts a node there without waiting for it, and keeps the log of earlier ones.</summary>
+    public void Launch(string line) => nodes.Add(Start("nsenter", Inside($"{line} >> '{LogPath}' 2>&1")));
 
     public Task SaysAsync(string words) => NodeCluster.WaitAsync(
         $"'{words}' in the log of {Name}", () => Task.FromResult(Log.Contains(words, StringComparison.Ordinal)));
