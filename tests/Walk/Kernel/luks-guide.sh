@@ -81,7 +81,6 @@ type_command() {
         case $command in
             'spm init'*) options="--yes --address 192.0.2.$host --watchdog none --watchdog-timeout 0" ;;
             'spm join'*) options="--yes --address 192.0.2.$host --watchdog none" ;;
-            'spm domain attach'*--create*) options='--yes --watchdog-timeout 0' ;;
             'spm domain attach'*) options=--yes ;;
             *) options= ;;
         esac
