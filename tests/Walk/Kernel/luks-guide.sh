@@ -161,7 +161,7 @@ stop_guest_and_read() {
 }
 
 # readable_on LUN : prints how often the disk's name or its data occurs there.
-readable_on() { tar -cSf - "$1" | tr -s '\0' '\n' | LC_ALL=C grep -caE 'secret-name|A{16}|B{16}|C{16}|D{16}|E{16}' || true; }
+readable_on() { tar -cSf - "$1" | tr -s '\0' '\n' | LC_ALL=C grep -caE 'secret-name|A{16}|B{16}|C{16}|D{16}|E{16}|F{16}' || true; }
 
 new_pool() {
     local usedBefore
