@@ -14,10 +14,12 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
 
     /// <summary>When each run was first found down.</summary>
     Dictionary<Guid, long> downSince = [];
-    List<WaitingGuest> waiting = [];
     string? signature;
-    long changedAt, surveyedAt;
+    long changedAt, surveyedAt, troubledAt;
     bool hasOpenRuns;
+
+    /// <summary>A marked guest is down, or its host is silent. Such a host may stop answering without any change on the storage.</summary>
+    bool isUrgent;
 
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
@@ -26,7 +28,7 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
     {
         if (host.Leader() is not LeaderRoute.Here)
         {
-            (signature, downSince, waiting, Warnings) = (null, [], [], []);
+            (signature, downSince, Warnings) = (null, [], []);
             return;
         }
         if (silence.SteadyFor == TimeSpan.Zero)
@@ -37,7 +39,8 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         var (_, current) = await silence.ReadAsync();
         if (current != signature)
         {
-            (signature, changedAt, hasOpenRuns) = (current, host.Clock.GetTimestamp(), true);
+            (signature, hasOpenRuns) = (current, true);
+            changedAt = troubledAt = host.Clock.GetTimestamp();
         }
         else if (host.Clock.GetElapsedTime(surveyedAt) < Interval())
         {
@@ -69,12 +72,11 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
 
     TimeSpan Interval()
     {
-        var isAftermath = host.Clock.GetElapsedTime(changedAt) < Aftermath;
-        if (waiting is [])
+        if (isUrgent && host.Clock.GetElapsedTime(changedAt) < Aftermath)
         {
-            return isAftermath && hasOpenRuns ? Usual : Idle;
+            return Urgent;
         }
-        return isAftermath && waiting.Exists(guest => guest.Run.IsMarked) ? Urgent : Usual;
+        return hasOpenRuns && host.Clock.GetElapsedTime(troubledAt) < Aftermath ? Usual : Idle;
     }
 
     async Task RunRoundAsync()
@@ -84,7 +86,10 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         hasOpenRuns = site.Runs.Count > 0;
         using var round = new RestartRound(
             site, survey.NodeOf, run => host.Clock.GetElapsedTime(downSince.GetValueOrDefault(run.Id, began)));
-        waiting = await round.RunAsync();
+        var waiting = await round.RunAsync();
+        var troubled = site.Runs.Where(run => site.Find(run.Host)?.Presence == Presence.Silent).Concat(waiting.Select(guest => guest.Run));
+        isUrgent = troubled.Any(run => run.IsMarked);
+        troubledAt = troubled.Any() ? host.Clock.GetTimestamp() : troubledAt;
         // The records and the disks are not read at one instant, so a guest that has just stopped can seem down once.
         var confirmed = waiting.Where(guest => guest.Why is not null && downSince.ContainsKey(guest.Run.Id));
         Warnings = [.. confirmed.Select(WarningOf)];

@@ -49,6 +49,19 @@ public sealed class RestartTests
     }
 
     [Fact]
+    public void A_host_that_dies_long_after_its_node_has_crashed_is_noticed_in_the_next_survey()
+    {
+        using var model = new RestartModel();
+        model.Home.StopNode();
+        model.Pass(240);
+
+        model.Home.PowerOff();
+        model.Pass(20);
+
+        Assert.Equal(["host1"], model.RunsOn);
+    }
+
+    [Fact]
     public void A_host_that_reboots_gets_its_guest_back_without_a_fence()
     {
         using var model = new RestartModel();
