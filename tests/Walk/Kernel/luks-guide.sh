@@ -115,7 +115,7 @@ format_and_unlock() {
 
 # The guest has no operating system. It writes through QEMU's monitor, whose answers are in the file 'guest.out'.
 start_guest() {
-    on 2 'spm disk create secret-name 2G
+    on 2 'spm disk create secret-name 512M
         mkfifo /run/monitor
         stdbuf -oL qemu-system-x86_64 -m 32 -nodefaults -display none -monitor stdio -qmp unix:/run/db.qmp,server=on,wait=off \
             $(spm volume activate secret-name) <>/run/monitor >/outside/guest.out 2>&1 &
@@ -149,15 +149,16 @@ write_round() {
     rounds=$((rounds + 1))
 }
 
-# Reads the whole disk on the first host, which has not written it.
+# stop_guest_and_read [OPTION...] : reads the whole disk on the first host, which has not written it.
 stop_guest_and_read() {
     local check requests=
-    on 2 'echo quit >/run/monitor; while [ -S /run/db.qmp ]; do sleep 1; done; spm volume deactivate secret-name'
-    for check in "${checks[@]}" "read -P 0 $((rounds * 48))M $((1024 - rounds * 48))M" 'read -P 0 1G 1G'; do
+    on 2 'echo quit >/run/monitor; while [ -S /run/db.qmp ]; do sleep 1; done'
+    on 2 "spm volume deactivate secret-name $*"
+    for check in "${checks[@]}" "read -P 0 $((rounds * 48))M $((512 - rounds * 48))M"; do
         requests+=" -c '$check'"
     done
-    on 1 "path=\$(spm volume activate secret-name --print path)
-        qemu-img check -f qcow2 \$path; qemu-io -f qcow2 $requests \$path; spm volume deactivate secret-name"
+    on 1 "path=\$(spm volume activate secret-name --print path $*)
+        qemu-img check -f qcow2 \$path; qemu-io -f qcow2 $requests \$path; spm volume deactivate secret-name $*"
 }
 
 # readable_on LUN : prints how often the disk's name or its data occurs there.
@@ -176,9 +177,9 @@ new_pool() {
     write_round
     write_round
     says 2 '"extends": *[1-9]' 'spm guest list --json'
-    guest 'write -P 65 1G 16M'
+    guest 'write -P 65 480M 16M'
     usedBefore=$(stat -c %b WWID)
-    guest 'discard 1G 16M'
+    guest 'discard 480M 16M'
     ((usedBefore - $(stat -c %b WWID) > 8 << 11))
 
     on 2 'dmsetup message WWID 0 fail_path /dev/ubdb'
@@ -230,7 +231,7 @@ existing_pool() {
     follow 'Encrypt an existing pool'
     grep -q 'moved to secure' host1.out
     write_round
-    stop_guest_and_read
+    stop_guest_and_read --domain secure
     (($(readable_on WWID2) > 0))
     (($(readable_on WWID) == 0))
 }
