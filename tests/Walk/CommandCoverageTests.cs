@@ -27,8 +27,7 @@ public sealed class CommandCoverageTests
         ["needs local storage, which has one host"] = ["template fetch", "template forget"],
         ["is run by libvirt"] = ["libvirt hook"],
         ["is run by systemd"] = ["backup report"],
-        ["needs a guest that the walk does not define and start itself"] =
-            ["guest import", "guest detach", "guest migrate-settle", "guest start"],
+        ["needs a guest that the walk does not define and start itself"] = ["guest import", "guest detach", "guest migrate-settle"],
         ["needs a damaged or orphaned lease, which the model does not track"] = ["lease repair", "lease release"],
     };
 

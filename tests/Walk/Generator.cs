@@ -101,6 +101,7 @@ sealed class Generator
     static bool Excludes(Step.Part one, Step.Part other) =>
         one.Operation.Scope == Scope.Everything
         || one.Operation.Scope == Scope.AllDisks && (other.Disk != Step.NoDisk || other.Operation.AddsDisk)
+        || one.Operation.EvictsResident && Resident.All.Contains(other.Operation)
         || one.Operation.Locks.Intersect(other.Operation.Locks).Any()
         || one.Disk == other.Disk && (one.Operation == other.Operation && !one.Operation.AddsDisk
             || one.Disk != Step.NoDisk && one.Operation.Scope != Scope.SharedDisk);

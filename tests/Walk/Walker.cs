@@ -23,6 +23,7 @@ sealed class Walker(Pool pool, TimeSpan patience)
             Await(() => Retry.Run("the pool starts", () => StateCheck.Nodes(pool)));
             Await(() => SpaceOperations.Prepare(new Operator(pool, 0)));
             Await(() => LibvirtGuests.Prepare(new Operator(pool, 0)));
+            CheckResident();
             foreach (var (index, step) in steps.Index())
             {
                 File.AppendAllText("steps", $"{step}\n");
@@ -49,6 +50,10 @@ sealed class Walker(Pool pool, TimeSpan patience)
             pool.SaveState();
         }
         summary.Print();
+        if (pool.Resident is { } resident)
+        {
+            Console.WriteLine($"{resident.Restarts} automatic restarts of the marked guest");
+        }
         return fault;
     }
 
@@ -57,8 +62,16 @@ sealed class Walker(Pool pool, TimeSpan patience)
         // In a replay, a disk may be in another state than in the recorded run.
         var parts = step.Parts.Where(part => part.Operation.Targets(pool).Contains(part.Disk)).ToList();
         summary.Add([.. parts.Select(part => part.Operation)]);
+        if (parts.Exists(part => part.Operation.EvictsResident))
+        {
+            Await(() => pool.Resident?.Remove(new Operator(pool, 0)));
+        }
         pool.Guests.ForEach(guest => guest.Resume());
         pool.Involved = [.. parts.Select(part => pool.Disks.Find(disk => disk.Id == part.Disk)?.Guest?.Vm.Host).OfType<Host>()];
+        if (pool.Resident?.Host is { } home)
+        {
+            pool.Involved.Add(home);
+        }
         pool.IsFailing = parts.Exists(part => part.Operation.IsFailure);
         Await([.. parts.Select(part => (Action)(() =>
             part.Operation.Run(new Operator(pool, part.Seed), pool.Disks.Find(disk => disk.Id == part.Disk)!)))]);
@@ -77,6 +90,7 @@ sealed class Walker(Pool pool, TimeSpan patience)
             MapCheck.Run(pool, volumes);
             storage.Run(volumes, pool.Disks.Where(disk => audits || isChanged(disk)));
         }));
+        CheckResident();
         if (audits)
         {
             Await(() => pool.Disks.ForEach(BackupCheck.Run), () => Retry.Run("the domains are intact", () =>
@@ -84,6 +98,14 @@ sealed class Walker(Pool pool, TimeSpan patience)
                 StateCheck.Domains(pool);
                 storage.CheckMetadata();
             }));
+        }
+    }
+
+    void CheckResident()
+    {
+        if (pool.Resident is { } resident)
+        {
+            Await(() => resident.Check(new Operator(pool, 0)));
         }
     }
 

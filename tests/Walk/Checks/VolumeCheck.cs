@@ -5,7 +5,7 @@ static class VolumeCheck
 {
     public static void Run(List<Disk> disks, List<Volume> volumes)
     {
-        var unexplained = volumes.Where(volume => !volume.IsFiller).ToHashSet();
+        var unexplained = volumes.Where(volume => !volume.IsFiller && !Resident.Owns(volume)).ToHashSet();
         foreach (var disk in disks)
         {
             var named = volumes.FindAll(volume => volume.Alias == disk.Name && !volume.IsArriving);

@@ -12,6 +12,7 @@ sealed class Host
     readonly Lock power = new();
     Process holder;
     Process? shareUser;
+    bool hasLink, hasPaths;
 
     public Host(Pool pool, string name, int number)
     {
@@ -39,6 +40,7 @@ sealed class Host
                 devices = new[] { pool.Location(Pool.ExtraLun) }.Where(_ => domain == Pool.Main), sleep = "none", warmUp = false,
                 messages = pool.Layout.Messages, messagesPort = 8400 + index, fenceDirectory = Path.GetFullPath("tmp/fence"),
                 activation = Devices is not null && pool.IsBlock(domain) ? "auto" : null,
+                restartGuests = pool.Resident is null ? (bool?)null : true,
                 // Hosts that all pick an id at once collide, which delays the start.
                 hostId = number == 1 ? (int?)null : number,
             }, new JsonSerializerOptions { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull }));
@@ -66,6 +68,9 @@ sealed class Host
     public Service Gateway { get; }
 
     public bool IsOn { get; private set; }
+
+    /// <summary>Whether it has lost its power, or both its storage and its network.</summary>
+    public bool IsCutOff => !IsOn || !hasLink && !hasPaths;
 
     public int PowerCuts { get; private set; }
 
@@ -103,6 +108,7 @@ sealed class Host
         lock (power)
         {
             Tool.Run("ip", "link", "set", $"to-{Name}", isUp && IsOn ? "up" : "down");
+            hasLink = isUp;
         }
     }
 
@@ -111,6 +117,7 @@ sealed class Host
         lock (power)
         {
             Luns.Set(IsOn ? state : LunView.PathState.Failing);
+            hasPaths = state == LunView.PathState.Up;
         }
     }
 
@@ -158,6 +165,12 @@ sealed class Host
             }
         }
     }
+
+    public List<int> Processes() =>
+    [
+        .. Directory.GetDirectories("/proc").Select(path => int.TryParse(Path.GetFileName(path), out var id) ? id : holder.Id)
+            .Where(id => id != holder.Id && NamespaceOf(id) == NamespaceOf(holder.Id)),
+    ];
 
     public override string ToString() => Name;
 
@@ -243,10 +256,4 @@ sealed class Host
             return dying.All(process => !Directory.Exists($"/proc/{process}"));
         });
     }
-
-    List<int> Processes() =>
-    [
-        .. Directory.GetDirectories("/proc").Select(path => int.TryParse(Path.GetFileName(path), out var id) ? id : holder.Id)
-            .Where(id => id != holder.Id && NamespaceOf(id) == NamespaceOf(holder.Id)),
-    ];
 }

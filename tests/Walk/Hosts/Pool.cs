@@ -30,6 +30,9 @@ sealed class Pool(string program, Layout layout)
 
     public List<Guest> Guests => [.. Disks.Select(disk => disk.Guest).OfType<Guest>()];
 
+    /// <summary>Null without libvirt, and for a release that restarts no guests.</summary>
+    public Resident? Resident { get; private set; }
+
     public IEnumerable<Service> Nodes => Hosts.SelectMany(host => host.Nodes.Values);
 
     /// <summary>The SPM of each domain at the last check.</summary>
@@ -90,6 +93,11 @@ sealed class Pool(string program, Layout layout)
         {
             // A short outage stays within the lease, and a long one outlasts it.
             NfsServer.Export(lease: 10 * IoTimeout);
+        }
+        if (layout.Has(Platform.Libvirt) && HasOption(Resident.Feature.Command, Resident.Feature.Word))
+        {
+            Resident = new Resident(this);
+            Background.Start(Resident.Watch);
         }
         Hosts = [.. Enumerable.Range(0, layout.Hosts).Select(index => new Host(this, $"{(char)('a' + index)}", index + 1))];
         Task.WaitAll(Domains.Select(domain => Background.Start(() =>

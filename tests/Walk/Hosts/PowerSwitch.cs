@@ -20,7 +20,8 @@ static class PowerSwitch
             if (File.Exists($"{agent}.off"))
             {
                 Transcript.Add($"# {host} is fenced");
-                Fault.Unless(pool.Clients.MayFence, $"host {host} was fenced, although no command needed a disk (R38)");
+                Fault.Unless(pool.Clients.MayFence || pool.Resident?.MayFence(host) == true,
+                    $"host {host} was fenced, although no command needed a disk (R38) and no marked guest was lost with it (H20)");
                 File.WriteAllText($"{agent}.is-off", "");
                 host.PowerOff();
                 offSince = Transcript.Elapsed;

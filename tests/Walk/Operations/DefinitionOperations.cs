@@ -11,7 +11,7 @@ static class DefinitionOperations
         new("restore-guest", disk => disk.IsStopped, Restore) { Requires = feature, Weight = 3, AddsDisk = true },
         new("roll-back-guest", disk => disk is { IsStopped: true, IsWritable: true }, RollBack)
             { Requires = ("guest restore", "--in-place"), Weight = 3 },
-        new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1 },
+        new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1, EvictsResident = true },
     ];
 
     static void Revise(Operator user, Disk disk)
@@ -84,7 +84,7 @@ static class DefinitionOperations
     }
 
     /// <summary>libvirt keeps the guest as an ordinary domain, which would go on using its disk.</summary>
-    static void Unregister(Operator user, string name)
+    public static void Unregister(Operator user, string name)
     {
         user.Finish($"guest unregister {name}", () => Definitions(user, name) is []);
         foreach (var host in user.Pool.Hosts)

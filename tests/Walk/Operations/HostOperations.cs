@@ -10,7 +10,7 @@ static class HostOperations
         new("maintenance", user => Toggle(user, $"host maintenance {user.AnyHost}", "on", "off")) { Locks = ["hosts"] },
         new("set-takeover", user => user.Finish($"domain set --domain main --takeover {user.Random.Pick(["quick", "proven"])}")),
         new("fence", Fence) { Locks = ["hosts"], Weight = 1 },
-        new("forget-host", Forget) { Scope = Scope.AllDisks, Locks = ["hosts"] },
+        new("forget-host", Forget) { Scope = Scope.AllDisks, Locks = ["hosts"], EvictsResident = true },
         new("rekey", user => user.Finish($"host rekey --domain {user.AnyDomain}")) { Weight = 1 },
         new("renew-ca", user => user.Finish($"access ca --renew --domain {user.AnyDomain}")) { Weight = 1 },
         new("token", Token) { Weight = 1 },

@@ -6,7 +6,7 @@ static class MoveOperations
     public static Operation[] All =>
     [
         new("move", disk => disk.IsWritable, Move),
-        new("drain", Drain) { Scope = Scope.AllDisks, Locks = ["space", "hosts"], Weight = 4 },
+        new("drain", Drain) { Scope = Scope.AllDisks, Locks = ["space", "hosts"], Weight = 4, EvictsResident = true },
     ];
 
     public static void DeleteAbandonedCopy(Operator user, Disk disk)

@@ -10,7 +10,7 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
     [
         .. DiskOperations.All, .. ChainOperations.All, .. GuestOperations.All, .. BackupOperations.All, .. MoveOperations.All,
         .. WholeDiskOperations.All, .. IdentityOperations.All,
-        .. SpaceOperations.All, .. HostOperations.All, .. DefinitionOperations.All, .. Failures.All,
+        .. SpaceOperations.All, .. HostOperations.All, .. DefinitionOperations.All, .. Resident.All, .. Failures.All,
     ];
 
     public Operation(string name, Action<Operator> run) : this(name, null, (user, _) => run(user)) => Weight = 2;
@@ -28,6 +28,9 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
     public string? After { get; init; }
 
     public bool AddsDisk { get; init; }
+
+    /// <summary>It would move or stop the <see cref="Resident"/>, which is therefore removed for the step.</summary>
+    public bool EvictsResident { get; init; }
 
     public bool IsFailure { get; init; }
 

@@ -20,7 +20,7 @@ static class SpaceOperations
         new("remove-lun", RemoveLun) { When = pool => pool.HasExtraLun, Locks = ["space", "chains"], After = "add-lun" },
         new("repair-label", RepairLabel) { Scope = Scope.Everything, Requires = ("domain", "repair") },
         new("repair-metadata", RepairMetadata) { Scope = Scope.Everything, Requires = ("domain", "repair") },
-        new("restore-metadata", RestoreMetadata) { Scope = Scope.Everything, Weight = 9 },
+        new("restore-metadata", RestoreMetadata) { Scope = Scope.Everything, Weight = 9, EvictsResident = true },
     ];
 
     public static bool IsBallast(Volume volume) => volume.Alias == "filler-ballast";
