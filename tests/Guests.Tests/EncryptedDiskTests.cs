@@ -15,6 +15,7 @@ public sealed class EncryptedDiskTests
 
         var refusal = Assert.Throws<Refusal>(() => Verify("qcow2", [Raw(Volume(1, below: 0, "db@first")), Volume(2, below: 1, "db")]));
         Assert.Matches("<encryption>.*'spm snapshot list db'", refusal.Message);
+        Assert.Matches("while the guest ran.*would corrupt.*'spm snapshot revert'.*Then delete", refusal.Message);
     }
 
     static VolumeInfo Raw(VolumeInfo volume) => volume with { Slot = volume.Slot! with { Format = VolumeFormat.Raw } };

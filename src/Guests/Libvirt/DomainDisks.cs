@@ -76,7 +76,9 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
         if (chain is [_, .., { Slot.Format: VolumeFormat.Raw }] && disk.Xml.Element.Elements("source").Elements("encryption").Any())
         {
             throw Refusal.Conflict($"{disk.Xml.Target} of domain '{domain.Name}' has libvirt's <encryption>, with which QEMU cannot open "
-                + $"a disk that has snapshots. Delete them; 'spm snapshot list {Shell.Word(top.Alias ?? top.Name)}' shows them.");
+                + $"a disk that has snapshots. 'spm snapshot list {Shell.Word(top.Alias ?? top.Name)}' shows them. If one was taken "
+                + "while the guest ran, the writes since then are not encrypted, and deleting it would corrupt the disk: first return to "
+                + "the oldest such snapshot with 'spm snapshot revert', which discards those writes. Then delete the snapshots.");
         }
         bool Names(Guid id, bool isDisk, VolumeInfo volume) =>
             id == volume.Uuid || isDisk && (id == volume.Slot?.Image || id == disks.AddressOf(top) || chain.Any(one => one.Uuid == id));

@@ -105,8 +105,9 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         }
         if (DiskSummary.HostsOf(top) is [var host, ..])
         {
-            throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest, or make "
-                + $"the disk thin with 'spm disk snapshot {Shell.Word(asked.Disk)}'.");
+            throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest. "
+                + "If the disk does not use QEMU's own LUKS encryption (libvirt's <encryption>), which rules out snapshots, you can "
+                + $"instead make it thin with 'spm disk snapshot {Shell.Word(asked.Disk)}'.");
         }
         await pool.AskAsync(new ExtendVolumeRequest(asked.SizeBytes, null, null, null, asked.Request) { Volume = top.Volume });
         return Done(asked.Request, "resize", await pool.AskAsync(new GetVolumeRequest(top.Volume)));

@@ -61,6 +61,21 @@ public sealed class DiskServiceTests
     }
 
     [Fact]
+    public async Task The_advice_to_grow_an_active_raw_disk_by_a_snapshot_excludes_encrypted_disks()
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        var active = await DiskCatalog.FindAsync(node, "db") with { Format = "raw", ActiveHosts = [new("host1", 1, ActiveHost.Write)] };
+        node.Intercept = request => request is GetVolumeRequest ? active : null;
+        using var client = new NodeClient(node.Url);
+        var request = new ResizeDiskRequest(16 << 20) { Disk = "db", Request = DiskSteps.NewId() };
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => new DiskRunner(new TestCommand().Context, client).SendAsync(request));
+
+        Assert.Matches("Stop its guest. If the disk does not use QEMU's own LUKS.*'spm disk snapshot db'", refusal.Message);
+    }
+
+    [Fact]
     public async Task The_id_of_a_disk_does_not_lead_to_another_that_has_it_as_its_name()
     {
         await using var node = await TestNode.StartAsync();
