@@ -12,7 +12,11 @@ public sealed record ResizeDeviceReply(string Path, string PvUuid, long BeforeBy
 /// <param name="Path">The LUN's path on the SPM's host.</param>
 /// <param name="Added">False if the LUN already belonged to the domain.</param>
 /// <param name="FreeBytes">The domain's free space on the LUNs that the SPM's host sees.</param>
-public sealed record AddDeviceReply(string Path, string PvUuid, bool Added, long SizeBytes, long TotalBytes, long FreeBytes, uint Seqno);
+public sealed record AddDeviceReply(string Path, string PvUuid, bool Added, long SizeBytes, long TotalBytes, long FreeBytes, uint Seqno)
+{
+    /// <summary>What is wrong with the encryption of the domain's LUNs, such as a plain LUN among encrypted ones; otherwise null.</summary>
+    public IReadOnlyList<string>? Warnings { get; init; }
+}
 
 /// <summary>Discard the next batch of free extents, from this position on. Repeating a request is harmless.</summary>
 /// <param name="Device">Index of a LUN in the domain.</param>

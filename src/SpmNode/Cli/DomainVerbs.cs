@@ -45,6 +45,10 @@ static class DomainVerbs
             var device = DomainAddress.FullName(parsed.GetValue(path)!);
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait, [device]);
             var reply = await pool.AskAsync(new AddDeviceRequest(device, parsed.GetValue(force)));
+            foreach (var warning in reply.Warnings ?? [])
+            {
+                await Console.Error.WriteLineAsync($"spm: warning: {warning}.");
+            }
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(reply);

@@ -117,6 +117,27 @@ public sealed class BackingDeviceTests : IDisposable
         Assert.Matches("single path /dev/sdx.*Name /dev/mapper/lun in /etc/crypttab", Assert.Single(Warnings()).Text);
     }
 
+    [Theory]
+    [InlineData(Uuid, true, HeaderSectors, null)]
+    [InlineData(null, true, HeaderSectors, WarningReply.Bad)]
+    [InlineData(null, true, LunSectors / 2, WarningReply.Bad)]
+    [InlineData("0123456789abcdef0123456789abcdef", false, HeaderSectors, WarningReply.Bad)]
+    [InlineData(null, false, HeaderSectors, WarningReply.Note)] // detached with --offset, or lost before this process started
+    [InlineData(null, false, 0, null)] // detached
+    [InlineData(null, false, LunSectors / 2, null)] // detached, and the LUN has grown
+    public void A_lost_or_replaced_header_is_reported_but_a_detached_one_raises_no_alarm(
+        string? found, bool hadHeader, long spareSectors, string? level)
+    {
+        Open("dm-90");
+        Put("dm-91/size", $"{LunSectors - spareSectors}");
+        var header = found is null ? null : new LuksHeader(HeaderSectors * 512) { Uuid = Guid.Parse(found) };
+
+        var warning = new DomainEncryption([(Pool, Opened.Crypt!.With(header, hadHeader))]).Warnings(discards: false).SingleOrDefault();
+
+        Assert.Equal(level, warning?.Level);
+        Assert.Equal(level is not null, $"{warning?.Text}".Contains("luksHeaderRestore /dev/mapper/lun", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_plain_LUN_among_encrypted_ones_is_reported()
     {

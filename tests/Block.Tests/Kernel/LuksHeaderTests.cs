@@ -3,7 +3,9 @@ using System.Text;
 using OvirtSpm.Contracts;
 using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Repair;
 using OvirtSpm.Storage.Block.Setup;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Block.Tests.Kernel;
 
@@ -52,6 +54,40 @@ public sealed class LuksHeaderTests : IDisposable
             Assert.Contains($"'cryptsetup open --key-file KEY --allow-discards {path} NAME'", refusal.Message);
             Assert.DoesNotContain("--wipe", refusal.Message);
         }
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Both_versions_of_the_header_have_a_UUID(byte version)
+    {
+        var (bytes, uuid) = (Header(Start + "}}"), Guid.Parse("ef2ed4d8-10ed-4c15-af0f-a42e8eafef05"));
+        bytes[7] = version;
+        Encoding.ASCII.GetBytes($"{uuid}", bytes.AsSpan(168));
+        using var lun = Lun.Open(Write("lun", bytes));
+        Assert.Equal(uuid, (await LuksHeader.ReadAsync(lun.Metadata))!.Uuid);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_repair_says_how_to_open_a_locked_LUN(bool isFirst)
+    {
+        using var locked = new MemoryLun { Path = "/dev/locked" };
+        locked.Poke(0, Header(Start + "}}"));
+        using var first = await TestDomain.LunAsync();
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(
+            () => RepairPlan.CreateAsync(isFirst ? locked : first, isFirst ? [] : [locked], [], TimeProvider.System));
+
+        Assert.Equal($"{LuksHeader.LockedAdvice("/dev/locked")}. Nothing was written.", refusal.Message);
+    }
+
+    [Fact]
+    public async Task Host_setup_accepts_a_locked_LUN_and_recognizes_it()
+    {
+        var luns = await LvmLuns.InspectAsync([Write("locked", Header(Start + "}}")), Write("empty", new byte[1 << 20])], sectorSize: null);
+        Assert.Equal([true, false], luns.Select(lun => lun.IsLocked));
     }
 
     [Theory]

@@ -10,6 +10,7 @@ using OvirtSpm.LvmMetadata.Model;
 using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Storage.Block.Spm.Devices;
@@ -316,6 +317,21 @@ public sealed class SeveralDevicesTests
         Assert.False(second.OpenAgain().TryLock(4096, 512));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_plain_LUN_is_added_to_an_encrypted_domain_with_a_warning(bool isPlain)
+    {
+        var finder = new FixedFinder(new MemoryLun { Path = "/dev/new" }) { IsEncrypted = path => !isPlain || path != "/dev/new" };
+        using var set = new LunSet(await TestDomain.LunAsync(), finder, TimeProvider.System);
+        await using var term = await Term.BeginAsync(set, 2);
+
+        var reply = await term.AddAsync("/dev/new");
+
+        Assert.True(reply.Added);
+        Assert.Equal(isPlain ? "/dev/new is not encrypted" : null, reply.Warnings?.Single().Split(',')[0]);
+    }
+
     [Fact]
     public async Task R8_who_waits_for_writes_waits_for_those_of_every_device()
     {
@@ -383,6 +399,11 @@ public sealed class SeveralDevicesTests
         public Task<(ILun? Device, string Problem)> FindAsync(LvmUuid pv, string hint) => Task.FromResult<(ILun?, string)>((null, ""));
 
         public ILun Open(string path) => device;
+
+        public Predicate<string> IsEncrypted { get; init; } = _ => false;
+
+        public Task<DomainEncryption> EncryptionOfAsync(IEnumerable<string> paths) => Task.FromResult(new DomainEncryption(
+            [.. paths.Select(path => (path, IsEncrypted(path) ? new CryptLayer("pool", "LUKS2", "/dev/lun") : null))]));
     }
 
     /// <summary>An SPM over whatever devices it was given.</summary>

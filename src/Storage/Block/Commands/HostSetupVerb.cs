@@ -1,5 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Node.Kinds;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Setup;
 using OvirtSpm.Terminal;
@@ -36,8 +37,13 @@ static class HostSetupVerb
                 throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --lun."
                     : "specify --lun once for each LUN of the pool.");
             }
-            var plan = back ? HostSetup.Undo(folder.Read())
-                : HostSetup.Plan(folder.Read(), await LvmLuns.InspectAsync(luns, parsed.GetValue(sectorSize)));
+            var inspected = await LvmLuns.InspectAsync(luns, parsed.GetValue(sectorSize));
+            foreach (var locked in inspected.Where(one => one.IsLocked))
+            {
+                await Console.Error.WriteLineAsync(
+                    $"spm: warning: {LuksHeader.LockedAdvice(locked.Path)}. Otherwise lvm2 still sees the pool on the opened device.");
+            }
+            var plan = back ? HostSetup.Undo(folder.Read()) : HostSetup.Plan(folder.Read(), inspected);
             var written = plan is HostPlan.Change && parsed.GetValue(yes);
             if (plan is HostPlan.Change change && written)
             {

@@ -1,3 +1,5 @@
+using OvirtSpm.Storage.Block.Domain.Encryption;
+
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>Finds a domain's other devices among the paths this host was given.</summary>
@@ -16,6 +18,9 @@ interface IDeviceFinder
 
     /// <summary>udev's link for the device's WWID, which is the same on every host; otherwise the path itself.</summary>
     string SharedNameOf(string path) => path;
+
+    /// <summary>The dm-crypt layers of these devices on this host.</summary>
+    Task<DomainEncryption> EncryptionOfAsync(IEnumerable<string> paths) => Task.FromResult(new DomainEncryption([]));
 
     /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
     bool IsSame(string typed, string path) => typed == path;

@@ -30,6 +30,9 @@ public interface IOtherDevices
     /// <summary>The path under which other hosts are most likely to find a device.</summary>
     string SharedNameOf(string path) => path;
 
+    /// <summary>What is wrong with the encryption of the domain's devices on this host.</summary>
+    Task<List<string>> EncryptionWarningsAsync() => Task.FromResult<List<string>>([]);
+
     /// <summary>Whether a path or WWID that a user has typed leads to this device.</summary>
     bool IsSame(string typed, string path) => typed == path;
 

@@ -164,6 +164,9 @@ sealed class LunSet(ILun first, IDeviceFinder finder, TimeProvider clock) : ILun
 
     public string SharedNameOf(string path) => finder.SharedNameOf(path);
 
+    public async Task<List<string>> EncryptionWarningsAsync() =>
+        [.. (await finder.EncryptionOfAsync(DevicePaths)).Warnings(discards: false).Select(warning => warning.Text)];
+
     public bool IsSame(string typed, string path) => finder.IsSame(typed, path);
 
     public bool HasNoPath(string path) => finder.HasNoPath(path);

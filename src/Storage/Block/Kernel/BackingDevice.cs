@@ -45,6 +45,7 @@ sealed class BackingDevice(string top, string sysfs = "/sys")
     /// <summary>Null unless the device is encrypted. It lacks what only the LUKS header tells.</summary>
     public CryptLayer? Crypt => !IsEncrypted ? null : new(NameOf(top), UuidOf(top).Split('-')[1], LunPath)
     {
+        Uuid = UuidOf(top).Split('-') is [_, "LUKS1" or "LUKS2", var text, ..] && Guid.TryParse(text, out var uuid) ? uuid : null,
         SectorBytes = (int)Limit(top, "logical_block_size"),
         LunSectorBytes = (int)Limit(Lun, "logical_block_size"),
         SizeBytes = Number($"{top}/size") * SysfsSectorBytes,

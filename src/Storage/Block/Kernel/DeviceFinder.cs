@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Linux;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Setup;
 
 namespace OvirtSpm.Storage.Block.Kernel;
@@ -110,6 +111,8 @@ sealed class DeviceFinder(IReadOnlyList<string> given, string first, bool readOn
     /// <remarks>An encrypted device is named by its LUN, because each host may open that under another name.</remarks>
     public string SharedNameOf(string path) => new LunByWwid().NameOf(path) is null ? path : LvmFolder.NamesOf(LunOf(path)).Stable
         .FirstOrDefault(name => WwidLinks.Any(link => name.StartsWith($"/dev/disk/by-id/{link}", StringComparison.Ordinal)), path);
+
+    public Task<DomainEncryption> EncryptionOfAsync(IEnumerable<string> paths) => LuksDevices.ReadAsync(paths);
 
     public bool IsSame(string typed, string path) => new LunByWwid().PathOf(typed) is var given
         && (given == path || File.Exists(given) && File.Exists(path)

@@ -15,6 +15,9 @@ static class LuksDevices
     /// <summary>The last read of each LUN. One that hangs is not followed by another.</summary>
     static readonly ConcurrentDictionary<string, Task<LuksHeader?>> reads = [];
 
+    /// <summary>The UUIDs of the headers that this process has seen below their opened devices.</summary>
+    static readonly ConcurrentDictionary<Guid, bool> seen = [];
+
     /// <param name="paths">The devices of a domain. Files are left out, because their encryption is the file system's matter.</param>
     public static async Task<DomainEncryption> ReadAsync(IEnumerable<string> paths)
     {
@@ -27,11 +30,22 @@ static class LuksDevices
     }
 
     /// <returns>Null unless the device is encrypted.</returns>
-    public static async Task<CryptLayer?> LayerOfAsync(string path) =>
-        BackingDevice.Of(path).Crypt is { } crypt ? crypt.With(await HeaderOfAsync(crypt.Lun)) : null;
+    public static async Task<CryptLayer?> LayerOfAsync(string path)
+    {
+        var crypt = BackingDevice.Of(path).Crypt;
+        if (crypt is null || await HeaderOfAsync(crypt.Lun) is not (true, var header))
+        {
+            return crypt;
+        }
+        if (header?.Uuid is { } uuid && uuid == crypt.Uuid)
+        {
+            seen[uuid] = true;
+        }
+        return crypt.With(header, hadHeader: crypt.Uuid is { } own && seen.ContainsKey(own));
+    }
 
     public static async Task<bool> IsLockedAsync(string path) =>
-        IsDevice(path) && BackingDevice.Of(path).OpenedAs is null && await HeaderOfAsync(path) is not null;
+        IsDevice(path) && BackingDevice.Of(path).OpenedAs is null && (await HeaderOfAsync(path)).Header is not null;
 
     /// <exception cref="Refusal">The path is the LUN below a dm-crypt device.</exception>
     public static void RefuseOpened(string path)
@@ -86,22 +100,21 @@ static class LuksDevices
 
     static bool IsDevice(string path) => DeviceOpening.NumberOf(path) is not null;
 
-    /// <returns>Null if the LUN has no header, or does not answer.</returns>
-    static async Task<LuksHeader?> HeaderOfAsync(string lun)
+    static async Task<(bool HasAnswered, LuksHeader? Header)> HeaderOfAsync(string lun)
     {
         // A queued read would delay the end of this process.
         if (Multipath.Find(lun) is { Usable: 0 })
         {
-            return null;
+            return (false, null);
         }
         var read = reads.GetValueOrDefault(lun) is { IsCompleted: false } pending ? pending : reads[lun] = ReadHeaderAsync(lun);
         try
         {
-            return await read.WaitAsync(ReadLimit, TimeProvider.System);
+            return (true, await read.WaitAsync(ReadLimit, TimeProvider.System));
         }
         catch (Exception silent) when (silent is TimeoutException or IOException)
         {
-            return null;
+            return (false, null);
         }
     }
 

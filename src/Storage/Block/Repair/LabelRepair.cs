@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using OvirtSpm.LvmMetadata.OnDisk;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 
 namespace OvirtSpm.Storage.Block.Repair;
 
@@ -72,9 +73,13 @@ static class LabelRepair
                 matching.Add(pv);
             }
         }
-        return (matching.Count > 1 ? matching.FindAll(pv => domain.Lun.Others.IsSame(device.Path, pv.DeviceHint)) : matching) is [var only]
-            ? only : throw Refusal.Conflict($"{device.Path} cannot be identified as a missing device of this domain. Nothing was written. "
-                + "If you know its UUID, write the label with 'pvcreate --uuid UUID --restorefile DUMP --metadataignore y DEVICE'.");
+        if ((matching.Count > 1 ? matching.FindAll(pv => domain.Lun.Others.IsSame(device.Path, pv.DeviceHint)) : matching) is [var only])
+        {
+            return only;
+        }
+        await LuksHeader.RefuseLockedAsync(device);
+        throw Refusal.Conflict($"{device.Path} cannot be identified as a missing device of this domain. Nothing was written. "
+            + "If you know its UUID, write the label with 'pvcreate --uuid UUID --restorefile DUMP --metadataignore y DEVICE'.");
     }
 
     static async Task<bool> HasIgnoredHeaderAsync(ILun device, DiskArea area)

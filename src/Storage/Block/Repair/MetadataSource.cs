@@ -1,4 +1,5 @@
 using OvirtSpm.LvmMetadata.OnDisk;
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Spm.Recovery;
 
 namespace OvirtSpm.Storage.Block.Repair;
@@ -82,6 +83,11 @@ sealed record MetadataSource(VolumeGroup Group, string Origin, SalvagedText? Tex
             {
                 groups.Add([.. texts]);
             }
+        }
+        // A plain domain that luksFormat has overwritten by mistake remains repairable.
+        if (groups is [])
+        {
+            await LuksHeader.RefuseLockedAsync(lun);
         }
         // A domain that was created twice with the same UUID leaves two volume groups. An archive decides between them.
         return (groups.Count > 1 ? groups.FindAll(texts => texts.Exists(source => source.Text is null)) : groups) is [var only]

@@ -9,7 +9,11 @@ sealed record HostFiles(byte[]? Conf, byte[]? Local, byte[]? DevicesFile);
 /// <param name="Names">All names under which lvm2 may find the device.</param>
 /// <param name="Stable">The names that refer to the same device after a reboot.</param>
 /// <param name="PvUuid">The PV's UUID as 32 characters; null if the device has no LVM label.</param>
-sealed record HostLun(string Path, IReadOnlyList<string> Names, IReadOnlyList<string> Stable, string? PvUuid);
+sealed record HostLun(string Path, IReadOnlyList<string> Names, IReadOnlyList<string> Stable, string? PvUuid)
+{
+    /// <summary>The device begins with a LUKS header, so lvm2 would find the pool on the opened device instead.</summary>
+    public bool IsLocked { get; init; }
+}
 
 /// <summary>The configuration change, if any, that hides the LUNs from the host's lvm2.</summary>
 abstract record HostPlan

@@ -1,3 +1,4 @@
+using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Kernel;
 
 namespace OvirtSpm.Storage.Block.Setup;
@@ -41,7 +42,7 @@ static class LvmLuns
                 labels.Add((path, pv));
             }
             var (names, stable) = LvmFolder.NamesOf(path);
-            found.Add(new HostLun(path, names, stable, pv));
+            found.Add(new HostLun(path, names, stable, pv) { IsLocked = await LuksHeader.ReadAsync(device.Metadata) is not null });
         }
         return labels.FirstOrDefault(label => !members.Contains(label.Pv)) is { Path: { } stray }
             ? throw Refusal.Conflict($"{stray} is a physical volume that belongs to none of the specified storage domains: this host may "

@@ -6,6 +6,12 @@ namespace OvirtSpm.Storage.Block.Domain.Encryption;
 /// <param name="Lun">The path of the device that holds the encrypted data.</param>
 sealed record CryptLayer(string Name, string Format, string Lun)
 {
+    /// <summary>The UUID of the LUKS header with which the device was opened; null if the format is not LUKS.</summary>
+    public Guid? Uuid { get; init; }
+
+    /// <summary>Null if the header is in order, or the LUN does not answer.</summary>
+    public HeaderFault? Fault { get; init; }
+
     public int SectorBytes { get; init; }
 
     public int LunSectorBytes { get; init; }
@@ -36,11 +42,33 @@ sealed record CryptLayer(string Name, string Format, string Lun)
     public string ResizeAdvice => $"the LUN below it has grown by {SizeText.Format(UnusedBytes)}. "
         + $"Run 'cryptsetup resize --key-file KEY {Shell.Word(Name)}' on every host, and then 'spm domain resize-device'";
 
-    /// <param name="header">Null if the LUN has none, or it could not be read.</param>
-    public CryptLayer With(LuksHeader? header) => this with
+    /// <param name="header">What the LUN has returned; null if it has no header.</param>
+    /// <param name="hadHeader">This device's header has been seen on the LUN, so it is not detached.</param>
+    public CryptLayer With(LuksHeader? header, bool hadHeader = false) => this with
     {
+        Fault = FaultOf(header, hadHeader),
         IsReencrypting = IsReencrypting || header is { IsReencrypting: true },
         // dm-integrity stores its checksums among the data.
         DataOffsetBytes = HasIntegrity ? null : header?.DataOffsetBytes,
     };
+
+    HeaderFault? FaultOf(LuksHeader? header, bool hadHeader)
+    {
+        // A device that covers its whole LUN has a detached header.
+        var spareBytes = LunSizeBytes - SizeBytes;
+        if (Uuid is null || spareBytes <= 0)
+        {
+            return null;
+        }
+        if (header is not null)
+        {
+            return header.Uuid is { } found && found != Uuid ? HeaderFault.Replaced : null;
+        }
+        if (hadHeader)
+        {
+            return HeaderFault.Lost;
+        }
+        // More spare space than a header needs can also mean that the LUN has grown.
+        return spareBytes < DomainLimits.ExtentBytes ? HeaderFault.Absent : null;
+    }
 }

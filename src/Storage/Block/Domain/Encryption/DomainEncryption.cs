@@ -23,8 +23,25 @@ sealed record DomainEncryption(IReadOnlyList<(string Path, CryptLayer? Crypt)> D
         $"{path} is not encrypted, although other LUNs of the domain are, so any disk can have readable data on it. "
         + "Replace it with an encrypted LUN");
 
+    static WarningReply HeaderWarning(string path, string lun, HeaderFault fault)
+    {
+        var restore = $"restore it with 'cryptsetup luksHeaderRestore {Shell.Word(lun)} --header-backup-file FILE'";
+        if (fault == HeaderFault.Absent)
+        {
+            return new(WarningReply.Note, $"{lun} has no LUKS header. Unless {path} was opened with a detached header, {restore} "
+                + "before you close the device or reboot a host");
+        }
+        var cause = fault == HeaderFault.Lost ? "has been destroyed" : "has been replaced by one with another UUID";
+        return new(WarningReply.Bad, $"the LUKS header of {lun} {cause}, so {path} may never be unlocked again. Do not close the device "
+            + $"or reboot a host before you {restore}. If the header has no backup, back up all disks now");
+    }
+
     static IEnumerable<WarningReply> WarningsOf(string path, CryptLayer crypt, bool discards)
     {
+        if (crypt.Fault is { } fault)
+        {
+            yield return HeaderWarning(path, crypt.Lun, fault);
+        }
         if (crypt.IsReencrypting)
         {
             yield return new(WarningReply.Bad, $"a LUKS re-encryption of {crypt.Lun} is in progress. Only the host that runs it follows "

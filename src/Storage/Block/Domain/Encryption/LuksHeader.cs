@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using OvirtSpm.LvmMetadata;
 
@@ -7,7 +8,7 @@ namespace OvirtSpm.Storage.Block.Domain.Encryption;
 
 /// <summary>The public facts in a LUKS header. It is the only place where a host sees what cryptsetup does on another host.</summary>
 /// <remarks><code>
-/// both    0 6B magic   6 u16 version (big-endian, like all numbers)
+/// both    0 6B magic   6 u16 version (big-endian, like all numbers)   168 40B UUID as text, padded with zeros
 /// LUKS1   104 u32 start of the data, in units of 512 bytes
 /// LUKS2   8 u64 size of the header   4096 JSON, padded with zeros
 /// </code>Source: the LUKS1 and LUKS2 on-disk format specifications.</remarks>
@@ -15,13 +16,26 @@ namespace OvirtSpm.Storage.Block.Domain.Encryption;
 /// <param name="IsReencrypting">A re-encryption has begun, and has not completed.</param>
 sealed record LuksHeader(long? DataOffsetBytes, bool IsReencrypting = false)
 {
-    const int VersionAt = 6, SizeAt = 8, PayloadAt = 104, JsonAt = 4096, SmallestBytes = 16 << 10, LargestBytes = 4 << 20;
+    const int VersionAt = 6, SizeAt = 8, PayloadAt = 104, UuidAt = 168, UuidBytes = 36, JsonAt = 4096;
+    const int SmallestBytes = 16 << 10, LargestBytes = 4 << 20;
 
     static ReadOnlySpan<byte> Magic => [(byte)'L', (byte)'U', (byte)'K', (byte)'S', 0xba, 0xbe];
+
+    /// <summary>Null if the header has no valid UUID.</summary>
+    public Guid? Uuid { get; init; }
 
     /// <summary>What to tell a user who has specified a LUN with such a header.</summary>
     public static string LockedAdvice(string path) =>
         $"{path} is encrypted with LUKS, and is locked. Open it with {OpenCommand(path, "NAME")}, and use /dev/mapper/NAME instead";
+
+    /// <exception cref="Refusal">The LUN begins with a LUKS header.</exception>
+    public static async Task RefuseLockedAsync(ILun lun)
+    {
+        if (await ReadAsync(lun.Metadata) is not null)
+        {
+            throw Refusal.Conflict($"{LockedAdvice(lun.Path)}. Nothing was written.");
+        }
+    }
 
     public static string OpenCommand(string lun, string name) =>
         $"'cryptsetup open --key-file KEY --allow-discards {Shell.Word(lun)} {Shell.Word(name)}'";
@@ -39,9 +53,10 @@ sealed record LuksHeader(long? DataOffsetBytes, bool IsReencrypting = false)
         {
             return null;
         }
+        Guid? uuid = Guid.TryParse(Encoding.ASCII.GetString(bytes, UuidAt, UuidBytes), out var parsed) ? parsed : null;
         if (BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(VersionAt)) == 1)
         {
-            return new LuksHeader(BinaryPrimitives.ReadUInt32BigEndian(bytes.AsSpan(PayloadAt)) * 512L);
+            return new LuksHeader(BinaryPrimitives.ReadUInt32BigEndian(bytes.AsSpan(PayloadAt)) * 512L) { Uuid = uuid };
         }
         var sizeBytes = BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(SizeAt));
         if (sizeBytes is > SmallestBytes and <= LargestBytes && sizeBytes % SmallestBytes == 0 && sizeBytes <= device.SizeBytes)
@@ -49,7 +64,7 @@ sealed record LuksHeader(long? DataOffsetBytes, bool IsReencrypting = false)
             bytes = new byte[sizeBytes];
             await device.ReadAsync(0, bytes);
         }
-        return Parse(bytes.AsMemory(JsonAt).TrimEnd((byte)0));
+        return Parse(bytes.AsMemory(JsonAt).TrimEnd((byte)0)) with { Uuid = uuid };
     }
 
     static LuksHeader Parse(ReadOnlyMemory<byte> json)

@@ -16,7 +16,9 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         var device = others.Open(request.Path);
         try
         {
-            return await AddAsync(device, request.Force);
+            var reply = await AddAsync(device, request.Force);
+            var warnings = await others.EncryptionWarningsAsync();
+            return warnings is [] ? reply : reply with { Warnings = warnings };
         }
         finally
         {
@@ -36,12 +38,9 @@ sealed class DeviceAddition(SpmTerm term, IChoice choice, HostViews? hosts = nul
         var (made, problem) = await NewPhysicalVolume.PrepareAsync(
             device.Metadata, group.Uuid, LvmUuid.FromRandomBytes(RandomIdentity.Bytes(choice, LvmUuid.Length)), group.ExtentSizeBytes, DomainLimits.MetadataAreaBytes,
             wipe: false);
-        if (made is null && await LuksHeader.ReadAsync(device.Metadata) is not null)
-        {
-            throw Refusal.Conflict($"{LuksHeader.LockedAdvice(device.Path)}. Nothing was written.");
-        }
         if (made is null)
         {
+            await LuksHeader.RefuseLockedAsync(device);
             throw Refusal.Conflict(
                 $"{device.Path}: {problem}. Nothing was written. Specify another device or, if its data is not needed, erase it first " +
                 "(wipefs -a; pvremove for a member of a volume group; blkdiscard --zeroout for what these leave).");
