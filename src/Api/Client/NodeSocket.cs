@@ -41,8 +41,11 @@ static class NodeSocket
             : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            // The timeout starts only after the connect call has been issued.
-            await WaitForAnswerAsync(socket, socket.ConnectAsync(node, stop).AsTask(), AnswerLimit, stop);
+            // The timeout starts only after the connect call has been issued. A slow name server says nothing about the host.
+            var connecting = node is DnsEndPoint named && !IPAddress.TryParse(named.Host, out _)
+                ? socket.ConnectAsync(await Dns.GetHostAddressesAsync(named.Host, stop), named.Port, stop)
+                : socket.ConnectAsync(node, stop);
+            await WaitForAnswerAsync(socket, connecting.AsTask(), AnswerLimit, stop);
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch

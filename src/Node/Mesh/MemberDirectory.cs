@@ -68,6 +68,9 @@ sealed class MemberDirectory(
     /// <summary>A host's API address; null if its host record has not been read.</summary>
     public string? UrlOf(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Url;
 
+    /// <summary>Reads from the storage whether a host has released its host id.</summary>
+    public async Task<bool> HasLeftAsync(int host) => membership.Keeper is { } keeper && await keeper.PeekAsync(host) is { Timestamp: 0 };
+
     public bool MayLead(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Maintenance == false;
 
     public Peer? Find(HostGeneration generation) =>

@@ -231,9 +231,11 @@ sealed class MeshService(
         {
             return ProbeResult.Reached;
         }
+        var hasFailedBefore = Probes.HasFailed(host);
         if (!await NodeSocket.AcceptsAsync(url))
         {
-            return ProbeResult.Failed;
+            // The table of hosts shows a clean stop only after the next renewal.
+            return !hasFailedBefore && await directory.HasLeftAsync(host) ? ProbeResult.Reached : ProbeResult.Failed;
         }
         return !mustConnectBack || await IsReachedFrom(url) ? ProbeResult.Reached : ProbeResult.OneWay;
     }

@@ -78,8 +78,8 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
         {
             failed.ForEach(host => host.IsUrgent = true);
         }
-        // A firewall may block only the connections to the SPM. Every host must then connect back.
-        var hasOneWayHost = hosts.Values.Any(host => host is { Result: ProbeResult.OneWay, Hint: HostHint.Missed });
+        // A firewall may block only the connections to the SPM, also from hosts that have yet to join. Every host must then connect back.
+        var hasOneWayHost = hosts.Values.Any(host => host is { Result: ProbeResult.OneWay, IsSuspect: true });
         needsSurvey |= hasOneWayHost && !hadOneWayHost;
         hadOneWayHost = hasOneWayHost;
         var surveys = needsSurvey && !(now - surveyedAt < MissedInterval);
@@ -95,7 +95,7 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
             if (surveys || isSpm || host.IsUrgent || ++routine <= RoutineProbesPerStep)
             {
                 (host.StartedAt, host.IsUrgent) = (now, false);
-                host.Running = probe(id, isSpm && (hasOneWayHost || host.Hint == HostHint.Missed));
+                host.Running = probe(id, isSpm && (hasOneWayHost || host.IsSuspect));
             }
         }
     }
@@ -103,6 +103,8 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
     sealed class Probed
     {
         public HostHint Hint { get; set; }
+
+        public bool IsSuspect => Hint is HostHint.Missed or HostHint.Doubted;
 
         public ProbeResult Result { get; private set; }
 
