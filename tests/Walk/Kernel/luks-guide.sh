@@ -64,6 +64,9 @@ boot() {
 
 has_booted() { (($(grep -ac '^Kernel command line' host1.log) == $1)); }
 
+# On a busy machine, the returning host may depose the other one.
+has_rejoined() { says 1 'Status: "\(leading\|following\)' 'systemctl status spm-node'; }
+
 # table GIB PATH PATH
 table() { echo "'0 $(($1 << 21)) multipath 2 queue_mode bio 0 1 1 round-robin 0 2 1 /dev/$2 1 /dev/$3 1'"; }
 
@@ -194,7 +197,7 @@ new_pool() {
     write_round
     await says 1 'stays locked until its LUN' 'systemctl status spm-node'
     connect 1 12
-    await says 1 'the SPM is host2' 'systemctl status spm-node'
+    await has_rejoined
 
     on 1 "dmsetup reload WWID --table $(table 14 ubdb ubdc); dmsetup resume WWID"
     on 2 "dmsetup reload WWID --table $(table 14 ubdb ubdc); dmsetup resume WWID"
@@ -211,7 +214,7 @@ new_pool() {
     grep -q 'Stopped.*spm-node.*Stopping.*Cryptography.*Stopped.*Cryptography' shutdown.txt
     [[ $(<shutdown.txt) != *Failed* ]]
     connect 1 14
-    await says 1 'the SPM is host2' 'systemctl status spm-node'
+    await has_rejoined
     stop_guest_and_read
 
     usedBefore=$(stat -c %b WWID)
