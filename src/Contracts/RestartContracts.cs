@@ -49,4 +49,8 @@ public sealed record DiskHolder(string Host, Guid Domain)
 /// <summary>Whether a host receives restarted guests.</summary>
 /// <param name="FreeBytes">The memory that further guests may have. It is negative on a host that is overcommitted.</param>
 /// <param name="Objection">Why the host receives no guest; null if it does.</param>
-public sealed record RestartRoomReply(long FreeBytes, string? Objection = null);
+public sealed record RestartRoomReply(long FreeBytes, string? Objection = null)
+{
+    /// <summary>Whether the host could fence the SPM's host as its successor. Null if that is unknown, or needs no fence.</summary>
+    public bool? CanFenceSpm { get; init; }
+}

@@ -6,6 +6,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
@@ -193,6 +194,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public ValueTask DisposeAsync() => default;
 
+    /// <summary>As in the manual, a host has fence agents only for the other hosts.</summary>
+    bool CanFence(HostRecord other) => other.Host != id && world.Power!.Covers(other);
+
     GuestHost PeerAt(string url) => world.Hosts.Single(host => host.Address == url);
 
     async Task<T> ReceiveAsync<T>(string request, Func<NodeService, Task<T>> answer)
@@ -261,7 +265,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log)
         {
             AskHost = (url, request) => PeerAt(url).AskAsync(request), Power = world.Power,
-            Claims = world.Power is null ? DiskClaims.WithoutFencing : new(fences.TryAsync) { CanFence = world.Power.Covers },
+            Claims = world.Power is null ? DiskClaims.WithoutFencing : new(fences.TryAsync) { CanFence = CanFence },
         };
         return new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
     }

@@ -11,7 +11,10 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
 
     public bool IsReachable { get; set; } = true;
 
-    public bool Covers(HostRecord host) => true;
+    /// <summary>The hosts for which no host has a fence agent.</summary>
+    public List<string> Uncovered { get; } = [];
+
+    public bool Covers(HostRecord host) => !Uncovered.Contains(host.Name);
 
     public Task<HostSign> ProbeAsync(HostRecord host) => Task.FromResult(Find(host) switch
     {

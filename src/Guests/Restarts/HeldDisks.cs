@@ -8,7 +8,7 @@ namespace OvirtSpm.Guests.Restarts;
 sealed class HeldDisks(AttachmentService disks, DiskSources sources)
 {
     /// <summary>Less than the SPM waits for a reply. A fence that takes longer continues, and a later round finds its result.</summary>
-    static readonly TimeSpan FenceWait = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan FenceWait = TimeSpan.FromSeconds(20);
 
     readonly LiveHost host = disks.Host;
     readonly Lock gate = new();

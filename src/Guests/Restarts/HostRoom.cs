@@ -33,7 +33,11 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine)
         }
     }
 
-    public RestartRoomReply Describe() => Objection() is { } objection ? new(0, objection) : new(FreeBytes());
+    public RestartRoomReply Describe()
+    {
+        var objection = Objection();
+        return new(objection is null ? FreeBytes() : 0, objection) { CanFenceSpm = CanFenceSpm() };
+    }
 
     public string? Objection()
     {
@@ -61,6 +65,16 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine)
         }
         guest.Write(folder);
         return true;
+    }
+
+    bool? CanFenceSpm()
+    {
+        var spm = host.Node().KnownHosts().FirstOrDefault(one => one.Role == "spm" && one.HostId != host.Id);
+        if (spm is null || host.Volumes.AreFiles || host.Membership.RecordOf(spm.HostId, spm.Generation) is not { } record)
+        {
+            return null;
+        }
+        return host.Volumes.Claims.CanFence(record);
     }
 
     long FreeBytes()

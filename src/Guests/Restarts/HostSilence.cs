@@ -43,7 +43,7 @@ sealed class HostSilence(LiveHost host)
                 hosts.Add(new(view.Id, record.Name, record.Url, presence)
                 {
                     IsSeen = IsSeen(view), IsInMaintenance = record.Maintenance,
-                    CanBeCutOff = host.Volumes.AreFiles || host.Volumes.Claims.CanFence(record),
+                    CanBeCutOff = view.Id == host.Id || host.Volumes.AreFiles || host.Volumes.Claims.CanFence(record),
                 });
             }
         }

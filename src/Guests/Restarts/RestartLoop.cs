@@ -92,7 +92,9 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         troubledAt = troubled.Any() ? host.Clock.GetTimestamp() : troubledAt;
         // The records and the disks are not read at one instant, so a guest that has just stopped can seem down once.
         var confirmed = waiting.Where(guest => guest.Why is not null && downSince.ContainsKey(guest.Run.Id));
-        Warnings = [.. confirmed.Select(WarningOf)];
+        var warnings = confirmed.Select(WarningOf).ToList();
+        warnings.Except(Warnings).ToList().ForEach(warning => host.Log.Warn(warning.Text));
+        Warnings = warnings;
         var runs = waiting.Select(guest => guest.Run.Id).Distinct();
         downSince = runs.ToDictionary(run => run, run => downSince.GetValueOrDefault(run, began));
     }

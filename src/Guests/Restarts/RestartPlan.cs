@@ -116,7 +116,8 @@ static class RestartPlan
         }
         if (RestartAttempt.IsTooSoon(run.Attempts, site.Now))
         {
-            return $"the next attempt follows {RestartAttempt.Gap.TotalMinutes:0} minutes after the one on '{run.Attempts[^1].Host}'";
+            return $"its restart on '{run.Attempts[^1].Host}' has failed or has not lasted, as 'spm events' shows. The next attempt "
+                + $"follows after {RestartAttempt.Gap.TotalMinutes:0} minutes";
         }
         var holders = (run.Writers ?? [run.Host]).Select(site.Find).OfType<HostStanding>();
         return holders.FirstOrDefault(host => MayBeBooting(site, host)) is { } booting

@@ -26,7 +26,7 @@ static class RestartReadiness
     {
         if (!host.CanBeCutOff)
         {
-            yield return (guests, "that host has no fence agent. Create its file in /etc/spm/fence on every host");
+            yield return (guests, "a fence agent for that host is missing. Create its file in /etc/spm/fence on every other host");
         }
         yield return (guests.FindAll(run => RestartAttempt.AreExhausted(run.Attempts)),
             $"the {RestartAttempt.Limit} attempts of a day are used up. 'spm guest start' on that host renews them");

@@ -20,15 +20,17 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
     public async Task<List<WaitingGuest>> RunAsync()
     {
         var decisions = RestartPlan.Of(site);
-        var replies = (await Task.WhenAll(decisions.Select(RestartAsync))).ToList();
+        var replies = await Task.WhenAll(decisions.Select(RestartAsync));
         // H20: a target has admitted these guests. One request serves all guests that wait for the same host in the same domain.
         var fences = replies.Index().SelectMany(one => one.Item?.Holders ?? [], (one, holder) => (one.Index, Holder: holder))
             .DistinctBy(one => one.Holder).Select(one => (one.Index, Order: RestartPlan.FenceOf(site, one.Holder.Host)))
             .Where(one => one.Order is not null).Distinct().ToList();
         var fenced = await Task.WhenAll(fences.Select(one => TryTargetsAsync(decisions[one.Index], one.Order)));
-        foreach (var (fence, reply) in fences.Zip(fenced))
+        if (fenced.Any(reply => reply.Holders is []))
         {
-            replies[fence.Index] = reply;
+            // A fence may have released the disks.
+            var waiting = replies.Index().Where(one => one.Item is { Holders: not [] }).ToList();
+            await Task.WhenAll(waiting.Select(async one => replies[one.Index] = await RestartAsync(decisions[one.Index])));
         }
         var refusals = fenced.SelectMany(reply => reply.Holders).Where(holder => holder.Why is not null).ToLookup(holder => holder.Host);
         return [.. decisions.Zip(replies, (decision, reply) => Describe(decision.Run, reply, refusals)).OfType<WaitingGuest>()];

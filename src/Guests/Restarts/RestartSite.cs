@@ -24,7 +24,7 @@ sealed record HostStanding(int Id, string Name, string Url, Presence Presence)
 
     public bool IsInMaintenance { get; init; }
 
-    /// <summary>The SPM could fence it, or the domain needs no fence.</summary>
+    /// <summary>The SPM could fence it, or the domain needs no fence. For the SPM's own host, the successors count.</summary>
     public bool CanBeCutOff { get; init; }
 
     /// <summary>Null if the host has not answered.</summary>

@@ -47,6 +47,8 @@ sealed class RestartSurvey(
             return null;
         }
         var hosts = await Task.WhenAll((await silence.ReadAsync()).Hosts.Select(WithRoomAsync));
+        var canBeFenced = hosts.All(successor => successor.Room?.CanFenceSpm != false);
+        hosts = [.. hosts.Select(member => member.Id == host.Id ? member with { CanBeCutOff = canBeFenced } : member)];
         return new RestartSite(hosts, marked, host.Clock.GetUtcNow(), silence.SteadyFor);
     }
 

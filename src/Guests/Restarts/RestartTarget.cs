@@ -11,12 +11,17 @@ sealed class RestartTarget(
     AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, HeldDisks held, HostRoom room, GuestFolder folder,
     Func<Guid, Task<DefinitionReply>> start) : IRestartTarget
 {
+    /// <summary>A start that takes longer continues after the reply, so that it does not hold up the other guests.</summary>
+    static readonly TimeSpan StartWait = TimeSpan.FromSeconds(8);
+
     readonly LiveHost host = disks.Host;
 
     /// <summary>The guests whose request is being served. The SPM repeats a request whose reply is late.</summary>
     readonly HashSet<Guid> busy = [];
 
     string Self => host.Membership.Identity.Name;
+
+    RestartReply Starting => new(RestartOutcome.Waits, $"'{Self}' is still starting it");
 
     public Task<RestartRoomReply> RestartRoomAsync() => Task.FromResult(room.Describe());
 
@@ -31,18 +36,32 @@ sealed class RestartTarget(
         {
             if (!busy.Add(found.Uuid))
             {
-                return new(RestartOutcome.Waits, $"'{Self}' is starting it");
+                return Starting;
             }
         }
+        var serving = ServeAsync(found, request);
         try
         {
-            return await CheckAsync(found, request) ?? await AdmitAsync(found, request);
+            return await serving.WaitAsync(request.Fence is null ? StartWait : StartWait + HeldDisks.FenceWait, host.Clock);
+        }
+        catch (TimeoutException) when (!serving.IsCompleted)
+        {
+            _ = serving.NoteDefects("restarting a guest");
+            return Starting;
+        }
+    }
+
+    async Task<RestartReply> ServeAsync(RegisteredGuest guest, RestartRequest request)
+    {
+        try
+        {
+            return await CheckAsync(guest, request) ?? await AdmitAsync(guest, request);
         }
         finally
         {
             lock (busy)
             {
-                busy.Remove(found.Uuid);
+                busy.Remove(guest.Uuid);
             }
         }
     }
@@ -108,9 +127,10 @@ sealed class RestartTarget(
             }
             // H24: libvirt's socket outlasts a daemon that has crashed.
             await folder.Libvirt.NamesAndUuidsAsync();
-            if (holders is not [] && await held.AllAsync(definition, request.Fence) is [_, ..] remaining)
+            if (holders is not [])
             {
-                return WaitFor(remaining);
+                // After a fence, the SPM sends all guests together.
+                return WaitFor(await held.AllAsync(definition, request.Fence));
             }
         }
         catch (Refusal unfit)

@@ -73,8 +73,8 @@ public sealed class RestartPlanTests
 
         Assert.Equal(
             [
-                "guests 'a', 'b', 'c' could not be restarted if 'h1' failed: that host has no fence agent. Create its file in "
-                    + "/etc/spm/fence on every host",
+                "guests 'a', 'b', 'c' could not be restarted if 'h1' failed: a fence agent for that host is missing. Create its file in "
+                    + "/etc/spm/fence on every other host",
                 "guest 'b' could not be restarted if 'h1' failed: the receiving hosts have too little memory left",
             ],
             RestartReadiness.Of(site));

@@ -110,6 +110,38 @@ public sealed class RestartTests
     }
 
     [Fact]
+    public void Whether_the_host_of_the_SPM_can_be_fenced_depends_on_the_other_hosts()
+    {
+        using var model = new RestartModel();
+        model.Site.Stop(model.Home);
+        model.Start(model.Other);
+        model.Pass(20);
+        Assert.Empty(model.Warnings(ProblemCode.RestartUnready));
+
+        model.World.Power!.Uncovered.Add("host1");
+        model.Pass(20);
+
+        Assert.Contains("if 'host1' failed: a fence agent", Assert.Single(model.Warnings(ProblemCode.RestartUnready)).Text);
+    }
+
+    [Fact]
+    public void A_start_that_hangs_does_not_stop_the_rounds_and_is_reported()
+    {
+        using var model = new RestartModel();
+        var release = new TaskCompletionSource();
+        model.BeforeHook = _ => release.Task;
+
+        model.Home.PowerOff();
+        model.Pass(30);
+        Assert.Contains("guest 'vm' is down", model.WhyDown());
+        release.SetResult();
+        model.Pass(10);
+
+        Assert.Equal(["host2", "host1"], model.Starts);
+        Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+    }
+
+    [Fact]
     public void A_failed_start_leaves_the_guest_interrupted_on_its_former_host()
     {
         using var model = new RestartModel(isMarked: false);

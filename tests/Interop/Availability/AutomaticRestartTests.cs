@@ -73,6 +73,9 @@ public sealed class AutomaticRestartTests
 
         await victim.PowerAsync("off");
 
+        // A source goes on sending until libvirt gives its destination up.
+        await (sourceDies ? Task.CompletedTask : survivor.UntilAsync("grep ^error: /var/log/boot.log"));
+        await survivor.BecomeSpmAsync();
         await guest.RunsOnAsync(survivor);
         await guest.VerifyAsync(survivor, stops: 1);
     }
