@@ -73,9 +73,13 @@ public sealed class AutomaticRestartTests
 
         await victim.PowerAsync("off");
 
-        // A source goes on sending until libvirt gives its destination up.
-        await (sourceDies ? Task.CompletedTask : survivor.UntilAsync("grep ^error: /var/log/boot.log"));
-        await survivor.BecomeSpmAsync();
+        if (!sourceDies)
+        {
+            // The source goes on sending until libvirt gives its destination up. No guest is down, so nothing fences that host.
+            await survivor.UntilAsync("grep ^error: /var/log/boot.log");
+            await survivor.BecomeSpmAsync();
+            await survivor.UntilAsync("spm host confirm-dead hostb --yes hostb");
+        }
         await guest.RunsOnAsync(survivor);
         await guest.VerifyAsync(survivor, stops: 1);
     }
