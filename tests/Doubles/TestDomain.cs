@@ -46,9 +46,9 @@ static class TestDomain
     static Task<MemoryLun> MakeAsync() => LunAsync(Uuid);
 
     /// <summary>A disk of its own with a domain of its own.</summary>
-    public static async Task<MemoryLun> LunAsync(Guid domain, long extentBytes = DomainLimits.ExtentBytes)
+    public static async Task<MemoryLun> LunAsync(Guid domain, long extentBytes = DomainLimits.ExtentBytes, long sizeBytes = 10L << 30)
     {
-        var lun = new MemoryLun();
+        var lun = new MemoryLun(sizeBytes);
         await Creator(lun).CreateAsync(new DomainOptions(domain, IoTimeoutSeconds: 1, WatchdogTimeoutSeconds: 0, ExtentSizeBytes: extentBytes));
         return lun;
     }

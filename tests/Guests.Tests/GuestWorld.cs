@@ -78,7 +78,7 @@ sealed class GuestWorld : IDisposable
     public static GuestWorld StartedEmpty(bool inDirectory)
     {
         // Small extents make room for many disks.
-        var world = new GuestWorld { Lun = TestDomain.LunAsync(TestDomain.Uuid, extentBytes: 4 << 20).Result };
+        var world = new GuestWorld { Lun = TestDomain.LunAsync(TestDomain.Uuid, extentBytes: 4 << 20, sizeBytes: 20L << 30).Result };
         if (inDirectory)
         {
             var parent = Directory.CreateTempSubdirectory("spm-guests-").FullName;

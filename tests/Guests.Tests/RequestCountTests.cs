@@ -36,6 +36,15 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         Assert.All(few, job => Assert.True(many[job.Key] <= job.Value + Tolerance, report));
     }
 
+    [Fact(Explicit = true), Trait("suite", "sim")]
+    public void An_idle_pool_needs_no_more_requests_while_600_marked_guests_run()
+    {
+        var (few, many) = (CountIdleRequests(FewGuests), CountIdleRequests(600));
+
+        output.WriteLine($"figure: {few} requests in an idle quarter of an hour with {FewGuests} marked guests, and {many} with 600");
+        Assert.InRange(many, 1, few + Tolerance);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -69,6 +78,27 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         site.Start(other);
 
         Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, world.Spm)).State);
+    }
+
+    /// <summary>The SPM looks for guests that are down every ten minutes, so the count covers more than that.</summary>
+    static int CountIdleRequests(int guestCount)
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
+        var (world, host) = (site.World, site.World.Source);
+        for (var number = 1; number <= guestCount; number++)
+        {
+            Register(site, number);
+            site.Step(host, new(DefinitionAction.Define, $"vm{number}"));
+            var domain = host.Libvirt.Defined.Single(one => one.Name == $"vm{number}");
+            site.Step(host, new(site.Hook(host, "prepare", $"{domain.Root}").Next!.Value, domain.Name, $"{domain.Root}"));
+            host.Libvirt.Run(domain);
+        }
+        world.Scheduler.Run(world.Scheduler.Now + TimeSpan.FromMinutes(5), () => false);
+        var before = world.Requests;
+        world.Scheduler.Run(world.Scheduler.Now + TimeSpan.FromMinutes(15), () => false);
+        var requests = world.Requests - before;
+        Assert.Equal(guestCount, List(site, world.Spm).Count(guest => guest.State == DefinitionReply.Running));
+        return requests;
     }
 
     static Dictionary<string, int> CountJobs(int guestCount, bool inDirectory)
