@@ -147,7 +147,7 @@ start_job() {
     if [[ $explicit == only ]]; then
         for test in ${soak_of[$1]}; do options+=(-class "*.${test%.*}"); done
     fi
-    [[ $suite == lab-* ]] && options+=(-showLiveOutput)
+    [[ $suite == lab-* || $explicit == only ]] && options+=(-showLiveOutput)
     [[ ${CI:-} == true ]] && options+=(-failSkips)
     [[ ${load_of[$suite]} == 0 && -z $load ]] && niceness=19
     # Most processes live for seconds: they optimise a method after 0x800 calls, not after 30. And a dozen of them share the cores,

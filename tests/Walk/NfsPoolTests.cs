@@ -7,4 +7,13 @@ public sealed class NfsPoolTests
     [Fact]
     public void A_host_takes_over_from_an_SPM_that_is_cut_off_and_reads_its_disk() => UserModeLinux.Run(directory =>
         [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script("nfs-pool.sh"), Path.Combine(AppContext.BaseDirectory, "spm")]);
+
+    [Fact(Explicit = true)]
+    public void A_marked_guest_outlives_a_follower_and_then_the_SPM_and_its_stale_QEMU_is_destroyed()
+    {
+        Assert.SkipUnless(File.Exists("/usr/sbin/libvirtd") && File.Exists("/usr/bin/swtpm_setup"), "libvirt and swtpm run the guest");
+        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "spm"), Clone.At("tests/Interop/Availability/rack.sh")];
+
+        UserModeLinux.Run(directory => [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script("nfs-restart.sh"), .. arguments]);
+    }
 }

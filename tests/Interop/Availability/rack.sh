@@ -86,6 +86,8 @@ boot() {
     chmod 755 /usr/local/bin/spm /usr/sbin/fence_rack
     ln -s "$self" /usr/local/bin/rack; cp "${self%/tests/*}/packaging/fence_pacemaker" /usr/sbin
     ip link set lo up; await ip address add "192.0.2.$(number "$1")/24" dev eth0; ip link set eth0 up
+    [[ ! -e $RACK/nfs ]] ||
+        mount -i -t nfs4 -o "vers=4.2,hard,addr=192.0.2.100,clientaddr=192.0.2.$(number "$1")" 192.0.2.100:/ "$RACK/main"
     [[ ! -e $RACK/next || -e /etc/spm/domains ]] || spm domain attach next --domain "$RACK/next" --yes
     nodes
     libvirtd --listen >>/var/log/libvirtd.log 2>&1 &

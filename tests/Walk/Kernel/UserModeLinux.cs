@@ -29,6 +29,8 @@ static class UserModeLinux
             Tool.Start([.. isolated, "env", $"SPM_WALK_DIRECTORY={directory}", .. command(directory)]).Finish();
 
         Assert.True(exitCode == 0, $"{directory} has the logs.\n{output}\n{errors}");
+        var figures = output.Split('\n').Where(line => line.StartsWith("figure: ", StringComparison.Ordinal));
+        figures.ToList().ForEach(line => TestContext.Current.TestOutputHelper?.WriteLine(line));
         Directory.Delete(directory, recursive: true);
     }
 }
