@@ -3,7 +3,7 @@ using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Guests.Tests;
 
-/// <summary>The management controllers of a <see cref="GuestWorld"/>. A host that was switched off stays off, as if it were broken.</summary>
+/// <summary>The management controllers of a <see cref="GuestWorld"/>. A host that was switched off stays off.</summary>
 sealed class ScriptedPower(GuestWorld world) : IHostFence
 {
     /// <summary>The names of the hosts that were switched off, in order.</summary>

@@ -27,7 +27,8 @@ static class DefinitionRoutes
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-                ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml) { Restart = request?.Restart })));
+                ApiServer.Audited(
+                    node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml) { Restart = request?.Restart })));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
             ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest) { Force = force == true })));
         app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>

@@ -362,7 +362,8 @@ sealed class GuestRuns(
 
     IReadOnlyList<RestartAttempt>? RecentAttempts(GuestRecord record) => RestartAttempt.Recent(record.Restarts, host.Clock.GetUtcNow());
 
-    void Open(RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes, FormerRun? former = null)
+    void Open(
+        RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes, FormerRun? former = null)
     {
         reads.TryRemove(guest.Uuid, out _);
         notes.Warnings.ForEach(warning => host.Log.Warn(warning));

@@ -74,7 +74,9 @@ static class PortableXml
         EmulatedTpms(domain.Root).ToList().ForEach(backend => backend.SetAttributeValue("persistent_state", "yes"));
     }
 
-    /// <summary>Ignores the restart mark, what differs between hosts or snapshots, and the order of attributes and unlike elements.</summary>
+    /// <summary>
+    /// Ignores the restart mark, what differs between hosts or snapshots, and the order of attributes and unlike elements.
+    /// </summary>
     public static string Fingerprint(DomainXml portable)
     {
         var plain = Edit(RestartMark.With(portable, isMarked: false), copy =>

@@ -8,7 +8,8 @@ static class RestartReadiness
 {
     public static IEnumerable<string> Of(RestartSite site)
     {
-        foreach (var guests in site.Runs.Where(run => run.IsMarked).GroupBy(run => run.Host).OrderBy(one => one.Key, StringComparer.Ordinal))
+        var byHost = site.Runs.Where(run => run.IsMarked).GroupBy(run => run.Host);
+        foreach (var guests in byHost.OrderBy(one => one.Key, StringComparer.Ordinal))
         {
             if (site.Find(guests.Key) is not { Presence: Presence.Renewing } host)
             {

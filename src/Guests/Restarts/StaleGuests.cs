@@ -15,7 +15,8 @@ sealed class StaleGuests(LiveHost host, DefinitionStore store, GuestRuns runs, H
             if (IsStale(guest) && await held.AllAsync(guest.Definition, fence: null) is [var holder, ..])
             {
                 await host.Libvirt.DestroyAsync(guest.Uuid);
-                host.Log.Warn($"the QEMU of guest '{guest.Name}' on this host was destroyed, because the guest now runs on '{holder.Host}'");
+                host.Log.Warn(
+                    $"the QEMU of guest '{guest.Name}' on this host was destroyed, because the guest now runs on '{holder.Host}'");
             }
         }
     }

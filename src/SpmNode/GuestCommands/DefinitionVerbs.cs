@@ -23,7 +23,8 @@ static class DefinitionVerbs
         var command = Verb(
             "register", "Store a libvirt guest's definition, UEFI variables and TPM in the pool, so that any host can start it. Repeat "
             + "the command after 'virsh edit' or 'virsh domrename'.",
-            RegisterAsync, guest => $"is registered at revision {guest.Revision}{(guest.Restart == true ? ", and marked for restarts" : "")}");
+            RegisterAsync,
+            guest => $"is registered at revision {guest.Revision}{(guest.Restart == true ? ", and marked for restarts" : "")}");
         command.Options.Insert(0, file);
         command.Options.Insert(1, restart);
         return command;

@@ -72,7 +72,9 @@ sealed partial class FileActivator
             .Where(user => user.Use != VolumeUse.Work).Select(user => (user.HostId, user.Use != VolumeUse.Read)),
     ];
 
-    /// <summary>The other hosts that write to a volume. F2: the entry of a host that is down counts only while the file is locked.</summary>
+    /// <summary>
+    /// The other hosts that write to a volume. F2: the entry of a host that is down counts only while the file is locked.
+    /// </summary>
     public async Task<IReadOnlyList<int>> HoldersAsync(Guid volume)
     {
         var writers = (await OtherUsersAsync(volume)).Where(user => user.Writes).Select(user => user.Host).ToList();
