@@ -47,7 +47,7 @@ static class Sysfs
         {
             return File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
         }
-        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException)
+        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException or ArgumentException)
         {
             return path;
         }
