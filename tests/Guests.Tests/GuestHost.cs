@@ -247,6 +247,11 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         };
         lun.BeforeRead = offset => world.Requests += HasLostStorage || unreadable.Contains(offset) ? throw new IOException("no path") : 1;
         onKill.Add(lun.UnlockAll);
+        // A node that starts without its storage waits for it.
+        while (HasLostStorage)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1), clock);
+        }
         var domain = await PoolDomain.OpenAsync(lun);
         var membership = new Membership(domain, identity, domain.Timing, clock, world.Choice);
         var (leader, active) = (new LeaderState(membership, clock), new ActiveVolumes());
