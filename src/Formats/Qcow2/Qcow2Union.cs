@@ -10,6 +10,9 @@ public static class Qcow2Union
     /// <summary>Extra clusters for a larger refcount table and the bitmap directory.</summary>
     private const int Spare = 4;
 
+    /// <summary>QEMU's block jobs split their requests at multiples of this size, so zeros can allocate a larger cluster.</summary>
+    private const int JobGranularityBytes = 64 << 10;
+
     /// <param name="capacityBytes">The virtual size of the lower image after the merge.</param>
     /// <param name="writesZeros">The merge writes the upper image's zero clusters as data.</param>
     /// <returns>The highest possible end of the lower image, in bytes and cluster-aligned.</returns>
@@ -19,6 +22,7 @@ public static class Qcow2Union
         var end = (await Qcow2End.FindAsync(lower)).EndOffset;
         var image = await Qcow2Image.OpenAsync(lower);
         var header = image.Header;
+        writesZeros |= header.ClusterBytes > JobGranularityBytes;
         var (data, tables) = await MissingAsync(await Qcow2Image.OpenAsync(upper), image, writesZeros);
         var l1 = header.ClustersOf(Divide(capacityBytes, header.L2CoverageBytes) * 8);
         var bitmaps = (await Qcow2Bitmaps.ReadAsync(image)).Sum(bitmap =>

@@ -18,6 +18,7 @@ public sealed class ImageUnionTests
     [InlineData("compat=0.10", "write 0 1M", "write -z 0 60M", 61 * Mib)]
     [InlineData("", "write -c 0 20M", "write 0 20M", 3 * Mib)]
     [InlineData("cluster_size=4k", "write 3k 9M", "write 1M 20M", 1 * Mib)]
+    [InlineData("cluster_size=128k", "write 0 1M", "write -z 2112k 24M", 25 * Mib)]
     [InlineData("extended_l2=on", "write 1k 9M", "write 1M 20M", 1 * Mib)]
     public async Task No_commit_reaches_further_than_was_said_and_little_is_said_too_much(string options, string below, string above, long mostBytes)
     {
