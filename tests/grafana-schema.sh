@@ -12,7 +12,7 @@ npm install --prefix . --silent --no-audit --no-fund --ignore-scripts "@grafana/
 
 panels=@grafana/schema/dist/esm/raw/composable
 cat >check.ts <<TYPES
-import { Dashboard, FieldConfig, GraphFieldConfig, Panel, RowPanel } from '@grafana/schema';
+import { Dashboard, FieldConfig, FieldConfigSource, GraphFieldConfig, Panel, RowPanel } from '@grafana/schema';
 import { Options as Stat } from '$panels/stat/panelcfg/x/StatPanelCfg_types.gen';
 import { Options as Timeline } from '$panels/statetimeline/panelcfg/x/StateTimelinePanelCfg_types.gen';
 import { Options as Series } from '$panels/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen';
@@ -22,7 +22,7 @@ type Json<T> = T extends string ? \`\${T}\` : T extends object ? { [Key in keyof
 type Sparse<T> = T extends object ? { [Key in keyof T]?: Sparse<T[Key]> } : T;
 type Defaults = Omit<FieldConfig, 'custom'> & { custom?: GraphFieldConfig };
 type PanelOf<Type, Options> = Omit<Panel, 'type' | 'options' | 'fieldConfig'>
-  & { type: Type, options: Sparse<Options>, fieldConfig: { defaults: Defaults, overrides: [] } };
+  & { type: Type, options: Sparse<Options>, fieldConfig: { defaults: Defaults, overrides: FieldConfigSource['overrides'] } };
 type Panels = RowPanel | PanelOf<'stat', Stat> | PanelOf<'state-timeline', Timeline> | PanelOf<'timeseries', Series>;
 
 export const dashboard: Json<Omit<Dashboard, 'panels'> & { panels: Panels[] }> = $(cat "$dashboard");

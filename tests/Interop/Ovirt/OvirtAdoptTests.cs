@@ -166,14 +166,14 @@ public sealed class OvirtAdoptTests(OvirtTemplates templates) : IClassFixture<Ov
         using var domain = await templates.CopyAsync();
         await domain.SanlockAsync("acquire_id", "-s", domain.Lockspace(3), "-e", "vdsm-host-3", "-o", "1");
         await domain.SanlockAsync("acquire", "-r", domain.SpmLease, "-i", "3", "-g", "1", "-o", "1");
-        var left = HostId(domain, 3);
         // The host id and the SPM lease are judged one after the other, each for 8 T + W.
         var adopted = (await CliSpm.RunAsync(TimeSpan.FromMinutes(6), [.. Adopt, "--lun", domain.Path, "--yes", "--wait"])).Succeeded();
         Assert.True(adopted.Took > TimeSpan.FromSeconds(68), adopted.ToString());
         var info = (await CliSpm.RunAsync("domain", "info", "--lun", domain.Path, "--json")).Succeeded().Json;
         Assert.Equal((true, 2), (info.GetProperty("adopted").GetBoolean(), info.GetProperty("epoch").GetInt64()));
-        // Its host id is left as it was: sanlock's own host takes it again.
-        Assert.Equal(left, HostId(domain, 3));
+        // The dead host's id is released, or the pool would wait for that host.
+        var (_, hostId) = await SanlockTool.DirectAsync("read_leader", "-s", domain.Lockspace(3));
+        Assert.Equal(("0", "1"), (SanlockTool.Field(hostId, "timestamp"), SanlockTool.Field(hostId, "owner_generation")));
         await SanlockReadsAsync(domain);
         domain.Lun.Lvm.MustRun("vgck", OvirtDomain.Uuid);
     }
