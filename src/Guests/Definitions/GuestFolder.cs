@@ -31,8 +31,11 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     /// <summary>Whether the guest has a QEMU on this host. libvirt is not asked, because it may be waiting for the hook.</summary>
     public bool HasProcess(string name) => File.Exists($"{Root}/run/libvirt/qemu/{name}.pid");
 
+    /// <summary>The notes that the hook and this host's nodes keep about starts. A reboot removes them.</summary>
+    public string StartNotes => $"{Root}/run/libvirt/spm";
+
     /// <summary>Whether the last start has not got as far as a running QEMU. The hook's script keeps this file.</summary>
-    public bool IsStarting(string name) => File.Exists($"{Root}/run/libvirt/spm/{name}.starting");
+    public bool IsStarting(string name) => File.Exists($"{StartNotes}/{name}.starting");
 
     /// <summary>Whether libvirt has another guest with this name, which then owns the NVRAM's default path.</summary>
     public bool HasNamesake(DomainXml guest) => LibvirtFiles.TryRead(DefinitionOf(guest.Name)) is { } defined && defined.Uuid != guest.Uuid;

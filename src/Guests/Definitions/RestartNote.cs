@@ -9,12 +9,10 @@ namespace OvirtSpm.Guests.Definitions;
 /// <param name="MemoryBytes">H24: counts as used while the note exists.</param>
 sealed record RestartNote(Guid Guest, Guid Domain, Guid Run, string Host, long MemoryBytes)
 {
-    public static string FolderOf(GuestFolder folder) => $"{folder.Root}/run/libvirt/spm";
-
     public static RestartNote? Read(GuestFolder folder, Guid guest) => TryRead(PathOf(folder, guest));
 
-    public static List<RestartNote> All(GuestFolder folder) => Directory.Exists(FolderOf(folder))
-        ? [.. Directory.GetFiles(FolderOf(folder), "*.restart").Select(TryRead).OfType<RestartNote>()] : [];
+    public static List<RestartNote> All(GuestFolder folder) => Directory.Exists(folder.StartNotes)
+        ? [.. Directory.GetFiles(folder.StartNotes, "*.restart").Select(TryRead).OfType<RestartNote>()] : [];
 
     public static bool IsOpen(RegisteredGuest guest, Guid run, string host) =>
         guest.Record is { IsRunning: true } record && (record.Run, record.Host) == (run, host) && RestartMark.IsIn(record);
@@ -32,7 +30,7 @@ sealed record RestartNote(Guid Guest, Guid Domain, Guid Run, string Host, long M
 
     public void Delete(GuestFolder folder) => File.Delete(PathOf(folder, Guest));
 
-    static string PathOf(GuestFolder folder, Guid guest) => $"{FolderOf(folder)}/{guest}.restart";
+    static string PathOf(GuestFolder folder, Guid guest) => $"{folder.StartNotes}/{guest}.restart";
 
     static RestartNote? TryRead(string path)
     {

@@ -90,7 +90,7 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine)
 
     async Task<FileStream> LockAsync()
     {
-        var notes = RestartNote.FolderOf(folder);
+        var notes = folder.StartNotes;
         Directory.CreateDirectory(notes, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         for (var attempt = 1; ; attempt++)
         {

@@ -54,7 +54,7 @@ static class RestartPlan
         {
             return null;
         }
-        // H20: a fence ends with the power on, which would surprise whoever repairs the host.
+        // H20: a fence ends with the power on, which would surprise an operator who is repairing the host.
         if (host.IsInMaintenance)
         {
             return null;

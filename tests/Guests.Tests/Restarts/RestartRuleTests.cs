@@ -40,7 +40,7 @@ public sealed class RestartRuleTests
         using var model = new RestartModel(prepare: world => world.Spm.ReceivesGuests = false);
         model.Home.PowerOff();
         model.Pass(20);
-        Directory.CreateDirectory(RestartNote.FolderOf(model.Other.Folder));
+        Directory.CreateDirectory(model.Other.Folder.StartNotes);
         var note = new RestartNote(Guid.Parse(GuestSite.Uuid), TestDomain.Uuid, model.Site.Stored()!.Run, "host2", 0);
 
         note.Write(model.Other.Folder);
