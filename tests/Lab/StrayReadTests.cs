@@ -60,10 +60,14 @@ public class StrayReadTests
     }
 
     /// <summary>A buffered read stays queued after its process is gone.</summary>
+    /// <remarks>The node fails the read within a second, so a busy host may need several readers before it kills one in time.</remarks>
     static string KillReaderOf(string device) => $"""
-        dd if={device} of=/dev/null bs=4k count=1 skip=999 &
-        until grep -q blkdev_read_iter /proc/$!/stack; do sleep 0.05; done
-        kill -KILL $!
-        wait $! || [ $? = 137 ]
+        status=0
+        until [ $status = 137 ]; do
+            dd if={device} of=/dev/null bs=4k count=1 skip=999 &
+            until grep -q blkdev_read_iter /proc/$!/stack || [ ! -e /proc/$! ]; do sleep 0.05; done
+            kill -KILL $! || true
+            wait $! || status=$?
+        done
         """;
 }

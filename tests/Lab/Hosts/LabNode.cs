@@ -25,7 +25,7 @@ internal sealed class LabNode(LabHost host, string device)
     public string Url => $"http://{host.Address}:{Port}";
 
     /// <summary>Not yet, or not any more.</summary>
-    public bool HasEnded => _process is not { IsCompleted: false };
+    public bool HasEnded => !host.IsOn || _process is not { IsCompleted: false };
 
     public Task StartAsync(string options) => StartAsync($"--lun {device} --host-id {HostId} {options}", seen => seen.LeaseMarginSeconds > 0);
 
