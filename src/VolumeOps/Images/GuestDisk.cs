@@ -9,6 +9,8 @@ static class GuestDisk
     {
         if (!GuestVolumeRules.Disk(volume).IsUsable || !readOnly && volume.Has(VolumeProblemKind.MergeLeftover))
         {
+            // The SPM makes a volume unusable while it concludes a live operation, and callers wait for that only if the mark is named.
+            LiveMarks.Unmarked(volume, "cannot be used");
             throw Refusal.Conflict($"volume {volume.Name} cannot be used: {string.Join("; ", volume.Problems.Select(p => p.Text))}.");
         }
         if (volume.Slot is { Format: VolumeFormat.Raw } && volume.Has(VolumeProblemKind.SizeMismatch))

@@ -41,6 +41,7 @@ public sealed class LiveOperationTests
             var next = await TestDomain.LeadAsync(dying.Lun.Copy(), epoch: 4, host: 2);
             await new ActivationMaps(next.Domain, 1, TestDomain.ThisMachine).AdoptAsync(2);
             await next.MapsOf(Host).AdoptAsync(2);
+            AssertMarkedVolumesAreBusy(next.Work.Volumes, writes);
             await next.Recovery.RunOnceAsync();
             await next.Live.RecoverOnceAsync();
 
@@ -56,6 +57,16 @@ public sealed class LiveOperationTests
             outcomes.Add(found);
         }
         Assert.Equal(2, outcomes.Count);
+    }
+
+    /// <summary>A guest's start waits for a marked disk, but fails at once with any other refusal.</summary>
+    static void AssertMarkedVolumesAreBusy(IReadOnlyList<VolumeInfo> all, int writes)
+    {
+        foreach (var marked in all.Where(volume => volume.Mark is not null))
+        {
+            var refusal = Assert.Throws<Refusal>(() => GuestDisk.Chain(GuestDisk.Usable(marked, readOnly: true, all), all));
+            Assert.True(refusal.Reason == LiveMarks.Busy, $"after {writes} writes: {refusal.Message}");
+        }
     }
 
     [Fact]
