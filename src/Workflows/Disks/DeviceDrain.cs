@@ -31,12 +31,13 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             {
                 continue;
             }
-            await MergeSnapshotsAsync();
+            var disks = await MergeSnapshotsAsync();
             if (reply.Blocked.FirstOrDefault(one => one.IsWritten && !tried.ContainsKey(one.Volume)) is { } written)
             {
                 tried[written.Volume] = await TrySnapshotAsync(written.Volume);
                 continue;
             }
+            disks.ForEach(disk => Snapshot.NoteUnlabeled(context, disk));
             if (reply.LeftBytes == 0)
             {
                 context.Progress.Change(details => details with { Lun = reply with { MovedBytes = moved } });
@@ -58,7 +59,7 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             context.Note($"stopped the task that was draining {running.Volume}");
         }
         var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), context.Stop);
-        await MergeSnapshotsAsync();
+        (await MergeSnapshotsAsync()).ForEach(disk => Snapshot.NoteUnlabeled(context, disk));
         return reply;
     }
 
@@ -81,10 +82,12 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
     }
 
     /// <summary>Merges the temporary snapshots downwards, which restores each disk's original UUID and format.</summary>
-    async Task MergeSnapshotsAsync()
+    /// <returns>The disks, as they were before the merges.</returns>
+    async Task<List<DiskSummary>> MergeSnapshotsAsync()
     {
-        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, context.Stop));
-        foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
+        var volumes = await node.AskAsync(new ListVolumesRequest(), null, context.Stop);
+        var disks = DiskSummary.Of(volumes).Where(disk => VolumePart.IsTop(disk.Top)).ToList();
+        foreach (var disk in disks)
         {
             if (disk.Snapshots.FirstOrDefault(one => Snapshot.Is(one) || taken.Contains(one.Volume)) is { } left)
             {
@@ -92,5 +95,6 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
                 await quiet.RunAsync(new DeleteSnapshotRequest(DiskSummary.SnapshotName(left)) { Disk = disk.Top.Volume });
             }
         }
+        return disks;
     }
 }

@@ -50,12 +50,7 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
     /// <returns>The disk's top afterwards.</returns>
     async Task<VolumeReply> RemoveLeftoverAsync(DiskSummary disk)
     {
-        // A user may have taken it, or a clone that was interrupted before it could label its snapshot.
-        if (disk.Snapshots.Any(one => DiskSummary.SnapshotName(one) == Snapshot.Name && !Snapshot.Is(one)))
-        {
-            context.Note($"the snapshot '{Snapshot.Name}' is kept, because it is not marked as temporary. If you do not need it, run "
-                + $"'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(Snapshot.Name)}'.");
-        }
+        Snapshot.NoteUnlabeled(context, disk);
         if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is not { } left)
         {
             return disk.Top;

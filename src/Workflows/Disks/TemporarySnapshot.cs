@@ -14,6 +14,17 @@ sealed record TemporarySnapshot(string Name)
         return Enumerable.Range(2, taken.Count).Select(number => $"{Name}-{number}").Prepend(Name).First(name => !taken.Contains(name));
     }
 
+    /// <summary>A user may have taken such a snapshot, or an operation that was interrupted before it could label it.</summary>
+    public void NoteUnlabeled(WorkflowContext context, DiskSummary disk)
+    {
+        var names = disk.Snapshots.Where(snapshot => !Is(snapshot)).Select(DiskSummary.SnapshotName);
+        foreach (var name in names.Where(name => name == Name || name.StartsWith($"{Name}-", StringComparison.Ordinal)))
+        {
+            context.Note($"the snapshot '{name}' is kept, because it is not marked as temporary. If you do not need it, run "
+                + $"'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(name)}'.");
+        }
+    }
+
     /// <summary>Labels the volume that was the disk's top until the snapshot was taken.</summary>
     /// <remarks>This is a second request, because an earlier SPM recognizes a completed snapshot by its exact description.</remarks>
     public static async Task LabelAsync(IStoragePool pool, VolumeReply formerTop)

@@ -39,7 +39,14 @@ public sealed class LiveLunTests
             await pool.SettledAsync();
             await pool.Guest.WritesOnAsync();
         }
-        await pool.SpmAsync($"domain drain-device {lun}");
+        var last = await pool.Cluster.SpmAsync("domain", "drain-device", lun, "--url", pool.Nodes[0].Url);
+        NodeCluster.Report($"last round: {last}");
+        Assert.True(last.ExitCode == 0, last.Excerpt);
+        // A drain whose node was killed before it had labeled its snapshot leaves it to the user.
+        foreach (var advised in last.Errors.Split('\'').Where(part => part.StartsWith("spm snapshot delete ", StringComparison.Ordinal)))
+        {
+            await pool.SpmAsync(advised["spm ".Length..]);
+        }
     });
 
     [Fact(Explicit = true)]

@@ -33,6 +33,7 @@ public sealed class DeviceDrainTests
     {
         await using var node = await TestNode.StartAsync();
         var isMoved = false;
+        IReadOnlyList<string> notes = [];
         await TestCommand.InterruptEverywhereAsync(
             [node],
             prepare: async () =>
@@ -48,6 +49,7 @@ public sealed class DeviceDrainTests
             {
                 await using var client = context.Connect(node.Url);
                 await new DiskRunner(context, client).RunAsync(new DrainLunRequest("/dev/old"));
+                notes = context.Progress.Details.Notes;
             },
             check: async () =>
             {
@@ -55,6 +57,7 @@ public sealed class DeviceDrainTests
                 // A drain that dies before it has labeled its snapshot leaves it to the user.
                 var isUnlabeled = (await node.VolumesAsync()).Any(volume => volume is { Alias: "db@spm-drain", Temporary: null });
                 await node.AssertDiskAsync("db", isUnlabeled ? ["spm-drain", "monday"] : ["monday"]);
+                Assert.Equal(isUnlabeled, notes.Any(note => note.Contains("spm snapshot delete db spm-drain", StringComparison.Ordinal)));
             });
 
         // The SPM moves the volume that the guest writes to as soon as a snapshot has made it read-only.
