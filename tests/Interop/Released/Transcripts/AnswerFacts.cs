@@ -21,7 +21,7 @@ static partial class AnswerFacts
         if (answer.ExitCode == 0)
         {
             var rows = answer.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-            return [.. rows.Where(row => !row.Contains(ForecastMetric, StringComparison.Ordinal)).SelectMany(FactsOfRow)];
+            return [.. rows.Where(row => !IsForecast(row)).SelectMany(FactsOfRow)];
         }
         return ParseJson(answer.Error.Split('\n')[^1]) is { } error ? [.. Fields(error, "")] : [];
     }
@@ -63,6 +63,9 @@ static partial class AnswerFacts
         JsonValueKind.Number when !path.EndsWith(".virtualSizeBytes", StringComparison.Ordinal) => [$"field {path} is a number"],
         _ => [$"field {path} = {value.GetRawText()}"],
     };
+
+    static bool IsForecast(string row) =>
+        row.Contains(ForecastMetric, StringComparison.Ordinal) || row.Contains(ForecastProblem, StringComparison.Ordinal);
 
     static bool IsForecast(JsonElement item) =>
         item.ValueKind == JsonValueKind.Object && item.TryGetProperty("code", out var code) && $"{code}" == ForecastProblem;

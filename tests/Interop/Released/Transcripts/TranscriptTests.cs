@@ -81,6 +81,7 @@ public sealed class TranscriptTests
     [InlineData("""{"secondsToFull":60}""", "{}")]
     [InlineData("""{"problems":[{"code":"space-forecast"}]}""", """{"problems":[]}""")]
     [InlineData("# TYPE spm_space_full_in_seconds\nspm_space_full_in_seconds{domain=\"nas\"}\nspm_epoch", "spm_epoch")]
+    [InlineData("spm_problems{domain=\"nas\",code=\"space-forecast\",severity=\"note\"}\nspm_epoch", "spm_epoch")]
     public void A_forecast_depends_on_the_machines_speed_and_is_not_compared(string then, string now) =>
         Assert.Equal(AnswerFacts.Of(new Answer("line", 0, then, "")), AnswerFacts.Of(new Answer("line", 0, now, "")));
 
