@@ -31,13 +31,12 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             {
                 continue;
             }
-            var disks = await MergeSnapshotsAsync();
+            await MergeSnapshotsAsync();
             if (reply.Blocked.FirstOrDefault(one => one.IsWritten && !tried.ContainsKey(one.Volume)) is { } written)
             {
                 tried[written.Volume] = await TrySnapshotAsync(written.Volume);
                 continue;
             }
-            disks.ForEach(disk => Snapshot.NoteUnlabeled(context, disk));
             if (reply.LeftBytes == 0)
             {
                 context.Progress.Change(details => details with { Lun = reply with { MovedBytes = moved } });
@@ -59,7 +58,7 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             context.Note($"stopped the task that was draining {running.Volume}");
         }
         var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), context.Stop);
-        (await MergeSnapshotsAsync()).ForEach(disk => Snapshot.NoteUnlabeled(context, disk));
+        await MergeSnapshotsAsync();
         return reply;
     }
 
@@ -82,19 +81,17 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
     }
 
     /// <summary>Merges the temporary snapshots downwards, which restores each disk's original UUID and format.</summary>
-    /// <returns>The disks, as they were before the merges.</returns>
-    async Task<List<DiskSummary>> MergeSnapshotsAsync()
+    async Task MergeSnapshotsAsync()
     {
-        var volumes = await node.AskAsync(new ListVolumesRequest(), null, context.Stop);
-        var disks = DiskSummary.Of(volumes).Where(disk => VolumePart.IsTop(disk.Top)).ToList();
-        foreach (var disk in disks)
+        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, context.Stop));
+        foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
         {
+            Snapshot.NoteUnlabeled(context, disk.Name, disk.Snapshots.Where(one => !taken.Contains(one.Volume)));
             if (disk.Snapshots.FirstOrDefault(one => Snapshot.Is(one) || taken.Contains(one.Volume)) is { } left)
             {
                 taken.Remove(left.Volume);
                 await quiet.RunAsync(new DeleteSnapshotRequest(DiskSummary.SnapshotName(left)) { Disk = disk.Top.Volume });
             }
         }
-        return disks;
     }
 }

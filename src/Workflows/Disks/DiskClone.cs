@@ -50,7 +50,7 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
     /// <returns>The disk's top afterwards.</returns>
     async Task<VolumeReply> RemoveLeftoverAsync(DiskSummary disk)
     {
-        Snapshot.NoteUnlabeled(context, disk);
+        Snapshot.NoteUnlabeled(context, disk.Name, disk.Snapshots);
         if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is not { } left)
         {
             return disk.Top;

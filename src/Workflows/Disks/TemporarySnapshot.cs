@@ -14,14 +14,15 @@ sealed record TemporarySnapshot(string Name)
         return Enumerable.Range(2, taken.Count).Select(number => $"{Name}-{number}").Prepend(Name).First(name => !taken.Contains(name));
     }
 
-    /// <summary>A user may have taken such a snapshot, or an operation that was interrupted before it could label it.</summary>
-    public void NoteUnlabeled(WorkflowContext context, DiskSummary disk)
+    /// <summary>Tells the user how to delete the snapshots that have this name, but no label.</summary>
+    /// <remarks>A user may have taken such a snapshot, or an operation that was interrupted before it could label it.</remarks>
+    public void NoteUnlabeled(WorkflowContext context, string disk, IEnumerable<VolumeReply> snapshots)
     {
-        var names = disk.Snapshots.Where(snapshot => !Is(snapshot)).Select(DiskSummary.SnapshotName);
+        var names = snapshots.Where(snapshot => !Is(snapshot)).Select(DiskSummary.SnapshotName);
         foreach (var name in names.Where(name => name == Name || name.StartsWith($"{Name}-", StringComparison.Ordinal)))
         {
-            context.Note($"the snapshot '{name}' is kept, because it is not marked as temporary. If you do not need it, run "
-                + $"'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(name)}'.");
+            context.NoteOnce($"the snapshot '{name}' is kept, because it is not marked as temporary. If you do not need it, run "
+                + $"'spm snapshot delete {Shell.Word(disk)} {Shell.Word(name)}'.");
         }
     }
 
