@@ -10,8 +10,11 @@ public static class Qcow2Union
     /// <summary>Extra clusters for a larger refcount table and the bitmap directory.</summary>
     private const int Spare = 4;
 
-    /// <summary>QEMU's block jobs split their requests at multiples of this size, so zeros can allocate a larger cluster.</summary>
+    /// <summary>QEMU's commit tracks the ranges that it has to copy in units of at most this size.</summary>
     private const int JobGranularityBytes = 64 << 10;
+
+    /// <summary>The commit cuts each such range into requests of this size, counted from the range's start.</summary>
+    private const int JobRequestBytes = 16 << 20;
 
     /// <param name="capacityBytes">The virtual size of the lower image after the merge.</param>
     /// <param name="writesZeros">The merge writes the upper image's zero clusters as data.</param>
@@ -22,7 +25,6 @@ public static class Qcow2Union
         var end = (await Qcow2End.FindAsync(lower)).EndOffset;
         var image = await Qcow2Image.OpenAsync(lower);
         var header = image.Header;
-        writesZeros |= header.ClusterBytes > JobGranularityBytes;
         var (data, tables) = await MissingAsync(await Qcow2Image.OpenAsync(upper), image, writesZeros);
         var l1 = header.ClustersOf(Divide(capacityBytes, header.L2CoverageBytes) * 8);
         var bitmaps = (await Qcow2Bitmaps.ReadAsync(image)).Sum(bitmap =>
@@ -54,12 +56,8 @@ public static class Qcow2Union
         var (data, tables, done, lastTable) = (0L, 0L, 0L, -1L);
         await using var there = InPlaceRanges(lower).GetAsyncEnumerator();
         var more = await there.MoveNextAsync();
-        await foreach (var extent in Qcow2Map.ReadAsync(upper).SelectMany(extent => SplitAtClusters(extent, header)))
+        await foreach (var extent in WritesAsync(upper, header))
         {
-            if (extent.Kind == MapKind.Unallocated)
-            {
-                continue;
-            }
             // Whole zero clusters need only a flag in the L2 table.
             var isFlag = extent.Kind == MapKind.Zero && header.Version > 2 && header.IsOnCluster(extent.Start) && header.IsOnCluster(extent.Length);
             var to = header.ClustersOf(extent.Start + extent.Length);
@@ -83,6 +81,41 @@ public static class Qcow2Union
             done = Math.Max(done, to);
         }
         return (data, tables);
+    }
+
+    /// <summary>The upper image's contents, in the parts that the lower image stores either as data or as zero clusters.</summary>
+    private static IAsyncEnumerable<MapExtent> WritesAsync(Qcow2Image upper, Qcow2Header lower)
+    {
+        var allocated = Qcow2Map.ReadAsync(upper).Where(extent => extent.Kind != MapKind.Unallocated);
+        if (lower.ClusterBytes <= JobGranularityBytes)
+        {
+            return allocated.SelectMany(extent => SplitAtClusters(extent, lower));
+        }
+        return SplitAtRequestsAsync(allocated, upper.Header);
+    }
+
+    /// <summary>Clusters that are larger than the granularity can be cut by a request. QEMU then writes all of its zeros as data.</summary>
+    private static async IAsyncEnumerable<MapExtent> SplitAtRequestsAsync(IAsyncEnumerable<MapExtent> extents, Qcow2Header upper)
+    {
+        var (rangeStart, rangeEnd) = (0L, 0L);
+        await foreach (var extent in extents)
+        {
+            if (extent.Start >= rangeEnd + JobGranularityBytes)
+            {
+                rangeStart = extent.Start - (extent.Start % JobGranularityBytes);
+            }
+            var end = extent.Start + extent.Length;
+            rangeEnd = Divide(end, JobGranularityBytes) * JobGranularityBytes;
+            for (var at = extent.Start; at < end;)
+            {
+                // QEMU also looks at only one L2 table at a time.
+                var inRequest = JobRequestBytes - ((at - rangeStart) % JobRequestBytes);
+                var inTable = upper.L2CoverageBytes - (at % upper.L2CoverageBytes);
+                var length = Math.Min(end - at, Math.Min(inRequest, inTable));
+                yield return new MapExtent(at, length, extent.Kind, null);
+                at += length;
+            }
+        }
     }
 
     /// <summary>Separates the partial clusters at both ends, so that a long range of zeros is not counted as data.</summary>

@@ -18,7 +18,9 @@ public sealed class ImageUnionTests
     [InlineData("compat=0.10", "write 0 1M", "write -z 0 60M", 61 * Mib)]
     [InlineData("", "write -c 0 20M", "write 0 20M", 3 * Mib)]
     [InlineData("cluster_size=4k", "write 3k 9M", "write 1M 20M", 1 * Mib)]
-    [InlineData("cluster_size=128k", "write 0 1M", "write -z 2112k 24M", 25 * Mib)]
+    [InlineData("cluster_size=128k", "write 0 1M", "write -z 2112k 24M", 1 * Mib)]
+    [InlineData("cluster_size=1M", "write 0 1M", "write -z 2M 60M", 8 * Mib)]
+    [InlineData("cluster_size=1M", "write 0 1M", "write -z 2M 51264k", 8 * Mib)]
     [InlineData("extended_l2=on", "write 1k 9M", "write 1M 20M", 1 * Mib)]
     public async Task No_commit_reaches_further_than_was_said_and_little_is_said_too_much(string options, string below, string above, long mostBytes)
     {
@@ -45,7 +47,7 @@ public sealed class ImageUnionTests
         {
             var random = new Random((seed * 100_000) + number);
             using var qemu = new QemuImages();
-            var options = $"cluster_size={1 << random.Next(12, 18)}";
+            var options = $"cluster_size={1 << random.Next(12, 22)}";
             var (size, larger) = ((8 + random.Next(24)) * Mib, random.Next(2) * 16 * Mib);
             var lower = await qemu.CreateAsync("lower", options, $"{size}");
             await qemu.WriteAsync(lower, Commands(random, size));
@@ -58,7 +60,7 @@ public sealed class ImageUnionTests
                 await qemu.AnyAsync("bitmap", "--add", "-f", "qcow2", "-g", "64k", lower, "b");
             }
             var upper = await qemu.CreateAsync("upper", $"cluster_size={1 << random.Next(12, 18)}", $"{size + larger}", "-b", lower, "-F", "qcow2");
-            await qemu.WriteAsync(upper, Commands(random, size + larger));
+            await qemu.WriteAsync(upper, [LongZeros(random, size + larger), .. Commands(random, size + larger)]);
             var said = await SaidAsync(upper, lower, size + larger);
             await qemu.ImgAsync(upper, "commit", "-q", "-d");
             var end = await EndAsync(lower);
@@ -72,6 +74,15 @@ public sealed class ImageUnionTests
         var length = Math.Min(size - at, (1 + random.Next(random.Next(2) == 0 ? 64 : 8192)) * 512L);
         return random.Next(4) switch { 0 => $"write -z {at} {length}", 1 => $"discard {at} {length}", _ => $"write -P {1 + random.Next(255)} {at} {length}" };
     })];
+
+    /// <summary>As a trim leaves them: they can span several of the commit's requests, and may be aligned to the largest clusters.</summary>
+    static string LongZeros(Random random, long size)
+    {
+        var unit = random.Next(2) == 0 ? 64L << 10 : 2 * Mib;
+        var first = random.NextInt64(size / unit / 2);
+        var count = random.NextInt64(1, (size / unit) - first + 1);
+        return $"write -z -u {first * unit} {count * unit}";
+    }
 
     static async Task<long> SaidAsync(string upper, string lower, long capacity)
     {
