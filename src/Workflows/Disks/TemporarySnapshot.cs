@@ -19,7 +19,7 @@ sealed record TemporarySnapshot(string Name)
     public void NoteUnlabeled(WorkflowContext context, string disk, IEnumerable<VolumeReply> snapshots)
     {
         var names = snapshots.Where(snapshot => !Is(snapshot)).Select(DiskSummary.SnapshotName);
-        foreach (var name in names.Where(name => name == Name || name.StartsWith($"{Name}-", StringComparison.Ordinal)))
+        foreach (var name in names.Where(IsUsualOrNumbered))
         {
             context.NoteOnce($"the snapshot '{name}' is kept, because it is not marked as temporary. If you do not need it, run "
                 + $"'spm snapshot delete {Shell.Word(disk)} {Shell.Word(name)}'.");
@@ -39,4 +39,7 @@ sealed record TemporarySnapshot(string Name)
             // An SPM before version 1.2.0 finds no change in this request. Only an interrupted run would need the label.
         }
     }
+
+    bool IsUsualOrNumbered(string name) =>
+        name == Name || (name.StartsWith($"{Name}-", StringComparison.Ordinal) && name[(Name.Length + 1)..].All(char.IsAsciiDigit));
 }

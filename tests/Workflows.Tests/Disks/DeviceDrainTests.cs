@@ -25,6 +25,26 @@ public sealed class DeviceDrainTests
         await new DiskRunner(context, client).RunAsync(new DrainLunRequest("/dev/old"));
 
         await node.AssertDiskAsync("db", "monday");
+        Assert.DoesNotContain(context.Progress.Details.Notes, note => note.Contains("is kept", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("spm-drain", true)]
+    [InlineData("spm-drain-2", true)]
+    [InlineData("spm-drain-before-the-swap", false)]
+    public async Task A_drain_mentions_only_the_snapshots_that_an_earlier_drain_may_have_taken(string name, bool isMentioned)
+    {
+        await using var node = await TestNode.StartAsync();
+        await node.AddDiskAsync("db");
+        await node.AskAsync(new VolumeChange.CreateSnapshot(name) { Volume = "db" });
+        node.Intercept = request => request is DrainDeviceRequest ? new DrainDeviceReply("/dev/old", 0, 0, []) : null;
+        var command = new TestCommand([node]);
+        await using var client = command.Context.Connect(node.Url);
+
+        await new DiskRunner(command.Context, client).RunAsync(new DrainLunRequest("/dev/old"));
+
+        await node.AssertDiskAsync("db", name, "monday");
+        Assert.Equal(isMentioned, command.Notes.Any(note => note.Contains($"spm snapshot delete db {name}", StringComparison.Ordinal)));
     }
 
     [Fact]
