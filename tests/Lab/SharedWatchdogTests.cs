@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OvirtSpm.Lab.Hosts;
 
 namespace OvirtSpm.Lab;
@@ -61,14 +60,22 @@ public class SharedWatchdogTests(ITestOutputHelper output)
         await Task.Delay(TimeSpan.FromSeconds(TakeoverSeconds + 2 * IoSeconds));
         await host.DoAsync("[ $(wdmd --dump | grep -c 'name spm') = 1 ]");
 
-        await machine.SetPathAsync(luns.Single(lun => lun.Name == hanging), LabPathState.HoldingWrites);
-        var held = Stopwatch.StartNew();
+        // One more write passes before the path holds them, and it may be a renewal.
+        var held = luns.Single(lun => lun.Name == hanging);
+        var lockspace = new LabLockspace(held);
+        Assert.True(await lockspace.RenewsAsync(Patience), "the node does not renew its host record");
+        var lastRenewal = lockspace.LastRenewalAsync(silence: TimeSpan.FromSeconds(8 * IoSeconds));
+        await machine.SetPathAsync(held, LabPathState.HoldingWrites);
         await host.DoAsync($$"""
             curl -s -H content-type:application/json -d '{"warnPercent":80}' 127.0.0.1:7400/v1/domains/{{hanging}}/space >/dev/null 2>&1 &
             """);
+        var renewed = await lastRenewal;
         await machine.ResetByItselfAsync(Patience);
-        output.WriteLine($"figure: reset {held.Elapsed.TotalSeconds:0} s after the writes of '{hanging}' began to hang; "
-            + $"other hosts wait {TakeoverSeconds} s after the last renewal");
+
+        var seconds = renewed.Elapsed.TotalSeconds;
+        output.WriteLine($"figure: reset {seconds:0.0} s after the last renewal in '{hanging}'; other hosts wait {TakeoverSeconds} s");
+        // The test sees the reset only when QEMU has exited, for which it allows T.
+        Assert.InRange(seconds, 8 * IoSeconds, TakeoverSeconds + IoSeconds);
     }
 
     /// <summary>Returns when the node is SPM again, and wdmd has no client of the killed process.</summary>

@@ -21,7 +21,7 @@ internal sealed class LabSystemd(LabHost host) : ILabShell
             mount -t cgroup2 cgroup2 /sys/fs/cgroup
             mkdir -p /dev/shm /etc/systemd/system.conf.d
             printf '%s\n' '[Manager]' "DefaultEnvironment=$(env | grep ^DOTNET_ | grep -v ^DOTNET_ROOT | xargs)" \
-                DefaultTimeoutStopSec=10min >/etc/systemd/system.conf.d/emulation.conf
+                DefaultTimeoutStartSec=10min DefaultTimeoutStopSec=10min >/etc/systemd/system.conf.d/emulation.conf
             container=lab setsid unshare --pid --fork --mount-proc /lib/systemd/systemd --unit=systemd-journald.service \
                 </dev/null >/dev/null 2>&1 &
             until [ -S /run/systemd/journal/stdout ]; do sleep 1; done
