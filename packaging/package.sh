@@ -112,7 +112,7 @@ make_package() {
 
     find "$stage" -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
     chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm" "$stage/usr/sbin/fence_pacemaker"
-    cp "$root"/packaging/{postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
+    cp "$root"/packaging/{preinst,postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
     sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$arch/; s/@QEMU@/$qemu/; s/@SIZE@/$(du -k -s --apparent-size "$stage/usr" | cut -f1)/" \
         "$root/packaging/control" >"$stage/DEBIAN/control"
     (cd "$stage" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"
