@@ -10,7 +10,7 @@ static class WalkCommand
     const string DirectoryVariable = "SPM_WALK_DIRECTORY";
 
     static readonly Option<int> seed = new("--seed") { Description = "selects the pool and the steps", Required = true };
-    static readonly Option<double?> minutes = new("--minutes") { Description = "start no step after this time; default 5" };
+    static readonly Option<double?> minutes = new("--minutes") { Description = "start steps for this long; default 5" };
     static readonly Option<int?> steps = new("--steps") { Description = "run this many steps" };
     static readonly Option<FileInfo> program = new Option<FileInfo>("--program") { Description = "the spm to test" }.AcceptExistingOnly();
     static readonly Option<FileInfo> replay = new Option<FileInfo>("--replay") { Description = "a file of steps" }.AcceptExistingOnly();
@@ -123,7 +123,7 @@ static class WalkCommand
         var limit = parsed.GetValue(minutes) ?? (count is null ? 5 : double.MaxValue);
         Console.WriteLine($"seed {parsed.GetValue(seed)} in {directory}: {generator}");
         var walker = new Walker(pool, parsed.GetValue(patience) is { } seconds ? TimeSpan.FromSeconds(seconds) : pool.HangLimit);
-        var plan = (recorded ?? generator.Steps(pool)).Take(count ?? int.MaxValue).TakeWhile(_ => Transcript.Elapsed.TotalMinutes < limit);
+        var plan = Within(limit, (recorded ?? generator.Steps(pool)).Take(count ?? int.MaxValue));
         if (walker.Run(plan) is not { } fault)
         {
             return 0;
@@ -133,6 +133,16 @@ static class WalkCommand
         Console.WriteLine($"./spm walk --seed {parsed.GetValue(seed)} --replay {directory}/steps --program {tested}"
             + string.Concat(repeated.Select(option => Given(parsed, option))));
         return 1;
+    }
+
+    /// <summary>The time counts from the first step, because a slow machine could spend all of it on creating the pool.</summary>
+    static IEnumerable<Step> Within(double limitMinutes, IEnumerable<Step> plan)
+    {
+        var walking = Stopwatch.StartNew();
+        foreach (var step in plan.TakeWhile(_ => walking.Elapsed.TotalMinutes < limitMinutes))
+        {
+            yield return step;
+        }
     }
 
     static int WalkSite(ParseResult parsed, string tested, string directory)
