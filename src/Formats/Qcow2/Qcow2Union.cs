@@ -94,7 +94,7 @@ public static class Qcow2Union
         return SplitAtRequestsAsync(allocated, upper.Header);
     }
 
-    /// <summary>Clusters that are larger than the granularity can be cut by a request. QEMU then writes all of its zeros as data.</summary>
+    /// <summary>QEMU writes a whole request of zeros as data if it begins or ends within a cluster of the lower image.</summary>
     private static async IAsyncEnumerable<MapExtent> SplitAtRequestsAsync(IAsyncEnumerable<MapExtent> extents, Qcow2Header upper)
     {
         var (rangeStart, rangeEnd) = (0L, 0L);

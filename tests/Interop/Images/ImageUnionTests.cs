@@ -75,7 +75,7 @@ public sealed class ImageUnionTests
         return random.Next(4) switch { 0 => $"write -z {at} {length}", 1 => $"discard {at} {length}", _ => $"write -P {1 + random.Next(255)} {at} {length}" };
     })];
 
-    /// <summary>As a trim leaves them: they can span several of the commit's requests, and may be aligned to the largest clusters.</summary>
+    /// <summary>Like a trim, this can span several of the commit's requests, and may be aligned to the largest clusters.</summary>
     static string LongZeros(Random random, long size)
     {
         var unit = random.Next(2) == 0 ? 64L << 10 : 2 * Mib;
