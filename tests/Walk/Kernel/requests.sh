@@ -38,6 +38,15 @@ await() {
     done
 }
 
+# await_guests HOST: after its start, a node reads every guest once, and writes its XML file.
+await_guests() {
+    local deadline=$((SECONDS + 900))
+    until (($(find "state$1" -path '*/guests/*.xml' | wc -l) == disks)); do
+        ((SECONDS < deadline)) || { echo "host$1 has not written the files of its $disks guests." >&2; exit 1; }
+        sleep 5
+    done
+}
+
 # add_disk NUMBER
 add_disk() {
     local name=d$1 snapshot source volume
@@ -108,8 +117,10 @@ count() {
         await 1 leading
         start 2 "$PWD/share2/$disks"
         await 2 following
-        # Both hosts have read the guests by then, and the client's cached attributes have expired.
         api 2 GET definitions >/dev/null
+        await_guests 1
+        await_guests 2
+        # The client's cached attributes have expired by then.
         sleep 70
         step query api 2 GET domain
         step start api 2 PUT attachments/d1 '{}'
