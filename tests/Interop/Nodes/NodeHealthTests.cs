@@ -58,6 +58,8 @@ public sealed class NodeHealthTests
         var nodes = await cluster.StartAsync(1, 2);
         var spm = await NodeCluster.LeaderAsync(nodes);
         await NodeCluster.AcquaintedAsync(nodes);
+        // The directory is on this machine's own disk, which may be almost full.
+        await RunAsync(spm, "domain set --warn 100%");
         await RunAsync(spm, "disk create db 16M");
         var disk = BackedUpDisk.Of(await spm.Client.AskAsync(new GetVolumeRequest("db")));
         foreach (var node in nodes)
