@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Upgrades;
 
@@ -104,6 +105,7 @@ sealed class DefinitionUpkeep(
             // Without its disks, it is unknown whether the record lacks anything.
             var isPublished = !problems.ContainsKey((guest.Volume.Uuid, Publishing));
             await TryAsync(guest, Completing, async () => areComplete &= !isPublished || await formerRecords.CompleteAsync(guest, all));
+            await TryCorrectErrorPolicyAsync(guest);
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
         host.Upgrades.Report(Upgrade.Records, isPending: !areComplete);
@@ -119,6 +121,26 @@ sealed class DefinitionUpkeep(
         PortabilityCheck.RequireName(guest.Name);
         folder.Write($"{guest.Name}.xml", $"{Heading}{(await from.RenderAsync(guest.Definition, guest.Valid.Revision, all)).Root}\n");
     });
+
+    /// <summary>G10: the revision stays, because a new one would keep <c>virsh start</c> from starting the guest on any host.</summary>
+    async Task TryCorrectErrorPolicyAsync(RegisteredGuest guest)
+    {
+        static GuestRecord? Correction(RegisteredGuest now) =>
+            now.Record is { IsMoving: false } record && PortableXml.WritableDisks(now.Definition).Any(ErrorPolicy.NeedsCorrection)
+                ? record with { Xml = $"{ErrorPolicy.Corrected(now.Definition).Root}" } : null;
+        try
+        {
+            if (host.Membership.IsValid && Correction(guest) is not null)
+            {
+                await store.ChangeAsync(guest, Correction);
+            }
+        }
+        catch (Exception failed) when (failed is Refusal or IOException)
+        {
+            // Until the next round, each host still corrects the XML that it renders.
+            DiagnosticLog.Tasks.Debug($"the error policy of guest '{guest.Name}' is not corrected in its record: {failed.Message}");
+        }
+    }
 
     static bool NeedsOtherDomains(RegisteredGuest guest, DiskMap own)
     {

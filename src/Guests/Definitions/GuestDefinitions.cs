@@ -60,6 +60,18 @@ sealed class GuestDefinitions : IGuestDefinitions
         DefinitionStore.In(all).FirstOrDefault(one => one.Slot.Guest() == guest) is { } volume
             && await store.ReadAsync(volume) is { Record: not null } found ? found.Definition : null;
 
+    /// <summary>G10: corrects these drives in libvirt's definition of any guest. For a registered one, that is not an edit.</summary>
+    public async Task CorrectErrorPolicyAsync(Guid guest, IReadOnlyList<string> targets)
+    {
+        var stored = await host.Libvirt.DefinitionAsync($"{guest}");
+        if (PortableXml.RevisionOf(stored) is not null)
+        {
+            await local.AcceptErrorPolicyAsync(stored, await FindRecordAsync(guest, await host.Volumes.ReadAsync()), targets);
+        }
+        await host.Libvirt.CorrectAsync(guest, now =>
+            now.Disks.Where(disk => targets.Contains(disk.Target) && ErrorPolicy.NeedsCorrection(disk)).Select(ErrorPolicy.Corrected));
+    }
+
     public async Task<DefinitionReply> StartAsync(string guest)
     {
         var started = await StartAsync(guest, isRestart: false);

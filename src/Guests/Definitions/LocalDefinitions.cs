@@ -86,6 +86,17 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         checks.TryRemove(guest.Uuid, out _);
     }
 
+    /// <summary>G10: keeps an unedited definition unedited. Call this before the error policy of these drives is corrected.</summary>
+    /// <param name="recorded">The pool's definition; null if it is in another domain.</param>
+    public async Task AcceptErrorPolicyAsync(DomainXml local, DomainXml? recorded, IReadOnlyList<string> targets)
+    {
+        var portable = await sources.MakePortableAsync(local, recorded);
+        if (IsAsWritten(local, portable))
+        {
+            folder.Write($".{local.Uuid}.defined", DeviceLayout.SortedFingerprint(ErrorPolicy.Corrected(portable, targets)));
+        }
+    }
+
     /// <summary>The definition has got a new revision, so a return to its former content is an edit.</summary>
     public void ForgetAccepted(RegisteredGuest guest) => folder.Write($".{guest.Uuid}.defined", "");
 
@@ -137,11 +148,9 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     async Task<DomainXml?> EditsOfAsync(RegisteredGuest guest, DomainXml local)
     {
         var portable = await sources.MakePortableAsync(local, guest.Definition);
-        var (print, sorted) = (PortableXml.Fingerprint(portable), DeviceLayout.SortedFingerprint(portable));
-        // Version 1.1.0 stored the unsorted fingerprint.
-        var accepted = folder.Read($".{guest.Uuid}.defined");
-        if (sorted == DeviceLayout.SortedFingerprint(guest.Definition) || sorted == accepted || print == accepted
-            || print == PortableXml.RevisionOf(local)?.Split('-')[^1])
+        // G10: the definition and the record are corrected at different times.
+        var sorted = DeviceLayout.SortedFingerprint(ErrorPolicy.Corrected(portable));
+        if (sorted == DeviceLayout.SortedFingerprint(ErrorPolicy.Corrected(guest.Definition)) || IsAsWritten(local, portable))
         {
             return null;
         }
@@ -149,5 +158,14 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         var rendered = await sources.TryRenderAsync(guest.Definition);
         var isSame = rendered is not null && sorted == DeviceLayout.SortedFingerprint(await sources.MakePortableAsync(rendered));
         return isSame ? null : portable;
+    }
+
+    /// <summary>Whether libvirt's definition is as the node has left it, or has the content of its own revision.</summary>
+    bool IsAsWritten(DomainXml local, DomainXml portable)
+    {
+        var (print, accepted) = (PortableXml.Fingerprint(portable), folder.Read($".{local.Uuid}.defined"));
+        // Version 1.1.0 stored the unsorted fingerprint.
+        return DeviceLayout.SortedFingerprint(portable) == accepted || print == accepted
+            || print == PortableXml.RevisionOf(local)?.Split('-')[^1];
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Xml.Linq;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Definitions;
@@ -98,9 +99,15 @@ static class PortableXml
     /// <summary>The fingerprint keeps a revision from recurring with other XML after the guest was registered anew.</summary>
     public static GuestRecord Revise(GuestRecord? before, DomainXml portable)
     {
+        portable = ErrorPolicy.Corrected(portable);
         var (xml, print) = ($"{portable.Root}", Fingerprint(portable));
         _ = long.TryParse(before?.Revision.Split('-')[0], CultureInfo.InvariantCulture, out var count);
-        var revision = before?.Revision == $"{count}-{print}" ? before.Revision : $"{count + 1}-{print}";
-        return before is null ? new(xml, revision) : before with { Xml = xml, Revision = revision };
+        var next = $"{count + 1}-{print}";
+        return before is null ? new(xml, next) : before with { Xml = xml, Revision = HasContent(before, print) ? before.Revision : next };
     }
+
+    /// <summary>G10: a record keeps its revision when it is corrected, so that may have the fingerprint of the former XML.</summary>
+    /// <remarks>A caller enforces a new revision by passing one without a fingerprint.</remarks>
+    static bool HasContent(GuestRecord record, string print) => record.Revision.Split('-') is [_, var own]
+        && (own == print || Fingerprint(ErrorPolicy.Corrected(DomainXml.Parse(record.Xml))) == print);
 }

@@ -6,7 +6,7 @@ namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R47: once the node has joined, starts the guests whose <see cref="BootStart"/> was deferred.</summary>
 /// <remarks>If a guest has disks in several storage domains, each of their nodes tries, and the last one to join succeeds.</remarks>
-sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks)
+sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks, ErrorPolicyUpkeep errorPolicies)
 {
     static readonly TimeSpan Poll = TimeSpan.FromSeconds(1), Retry = TimeSpan.FromSeconds(30);
 
@@ -52,6 +52,7 @@ sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks)
         {
             if (start.IsWanted)
             {
+                await errorPolicies.CorrectAsync(start.Domain);
                 await host.Libvirt.StartAsync(start.Domain.Uuid);
                 host.Log.Info($"started guest '{start.Domain.Name}', which was waiting for this node");
             }

@@ -73,7 +73,7 @@ sealed class DiskElements(LiveHost host, DomainDisks poolDisks)
             element.Add(new XElement("driver"));
         }
         RenewDriver(element.Element("driver")!, old, fresh, keepsOptions);
-        return element;
+        return ErrorPolicy.Corrected(new DomainDisk(element));
     }
 
     static void RenewDriver(XElement driver, DomainDisk old, XElement fresh, bool keepsOptions)
@@ -108,12 +108,7 @@ sealed class DiskElements(LiveHost host, DomainDisks poolDisks)
         {
             return false;
         }
-        if (layer.IsDevice && !disk.BypassesCache)
-        {
-            return false;
-        }
-        var needsExtends = !disk.ReadOnly && !layer.IsRaw;
-        return !needsExtends || disk.Driver("error_policy") is not ("report" or "ignore");
+        return !layer.IsDevice || disk.BypassesCache;
     }
 
     static string? TypeOf(XElement disk) => (string?)disk.Attribute("type");

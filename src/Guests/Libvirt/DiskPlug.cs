@@ -1,13 +1,15 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary><c>spm guest attach</c>: gives a disk to a running guest and to its definition, or corrects the drive that has it.</summary>
 sealed class DiskPlug(
     AttachmentService disks, ManagedDisks managed, DomainDisks poolDisks, DiskElements elements, DiskMetadata metadata,
-    GuestAttachments attachments)
+    GuestAttachments attachments, GuestDefinitions definitions)
 {
     readonly LiveHost host = disks.Host;
 
@@ -47,6 +49,7 @@ sealed class DiskPlug(
         {
             var element = drive.Defined is null ? fresh : DiskElements.Renewed(drive.Defined, fresh);
             await ChangeAsync(stored, DomainPart.Stored, drive.Defined, element);
+            await CorrectOtherDrivesAsync(stored, drive.Name);
         }
         if (host.Volumes.Present(top).IsSocket)
         {
@@ -54,6 +57,16 @@ sealed class DiskPlug(
         }
         var isLive = live.IsRunning && obstacle is null;
         return new PlugDiskReply(live.Name, drive.Name, isLive) { Bus = drive.Bus, Warnings = warnings is [] ? null : warnings };
+    }
+
+    /// <summary>G10: the one command that a refused start advises must mend all drives, also those in other storage domains.</summary>
+    async Task CorrectOtherDrivesAsync(DomainXml stored, string attached)
+    {
+        var inPools = stored.Disks.Where(disk => disk.Target != attached && disk.Layers.Any(layer => DiskPaths.EndsWithUuid(layer.Path)));
+        if (inPools.Where(ErrorPolicy.NeedsCorrection).Select(disk => disk.Target).ToList() is [_, ..] targets)
+        {
+            await definitions.CorrectErrorPolicyAsync(stored.Uuid, targets);
+        }
     }
 
     List<string> WarningsOf(PlugDiskRequest request, DriveChoice drive, DomainXml live, DiskMap map)

@@ -28,6 +28,9 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
            select new PoolDisk(disk, above, names[above..]),
     ];
 
+    /// <summary>The pool's disks that lack the <see cref="ErrorPolicy"/>.</summary>
+    public List<PoolDisk> WithoutErrorPolicy(DomainXml domain) => [.. Of(domain).Where(disk => ErrorPolicy.NeedsCorrection(disk.Xml))];
+
     /// <returns>The domain's first element that stands for this volume.</returns>
     public PoolDisk? Find(DomainXml domain, VolumeInfo top, DiskMap disks) =>
         Of(domain).FirstOrDefault(disk => disk.TopIn(disks)?.Uuid == top.Uuid);
@@ -105,7 +108,7 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
     /// <param name="present">How this host presents the top.</param>
     public static void VerifyOptions(DomainXml domain, PoolDisk disk, VolumeInfo top, DiskLayer present)
     {
-        var (type, cache, policy) = (disk.Layers.First().Type, disk.Xml.Driver("cache") ?? "default", disk.Xml.Driver("error_policy"));
+        var (type, cache) = (disk.Layers.First().Type, disk.Xml.Driver("cache") ?? "default");
         // A running drive keeps its options when it gets a medium. Its cache cannot be stale: nothing writes a volume that has readers.
         var needsDirectIo = present.IsDevice && !disk.Xml.IsCdrom;
         var problem =
@@ -113,8 +116,6 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
             : !disk.Xml.BypassesCache && needsDirectIo ? $"has cache='{cache}', but a shared LUN needs cache='none'"
             : disk.Xml.ReadOnly ? null
             : cache == "unsafe" ? "has cache='unsafe', which ignores the guest's flushes"
-            : policy is "report" or "ignore" && !present.IsRaw
-                ? $"has error_policy='{policy}', so a late extend would fail the guest's writes"
             : disk.Xml.Element.Element("shareable") is not null ? "is <shareable/>, but a disk of the pool has one writer"
             : null;
         if (problem is not null)

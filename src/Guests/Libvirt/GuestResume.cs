@@ -14,7 +14,7 @@ sealed class GuestResume(AttachmentService disks, DomainDisks poolDisks, DiskEle
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: false);
         var sources = saved.FindDisks(domain, found, all);
         await saved.RequireUnchangedAsync(domain, sources, all);
-        List<string> current = [];
+        var current = WithErrorPolicy(found.Where(disk => disk.Above > 0));
         foreach (var (disk, top, _) in sources.Where(one => one.Disk.Above == 0))
         {
             if (!disk.Xml.ReadOnly)
@@ -28,6 +28,11 @@ sealed class GuestResume(AttachmentService disks, DomainDisks poolDisks, DiskEle
         }
         return current;
     }
+
+    /// <summary>G10: the guest does not see the error policy, so it may resume with another one than it was saved with.</summary>
+    /// <returns>The corrected elements of those disks that lack it.</returns>
+    public static List<string> WithErrorPolicy(IEnumerable<PoolDisk> found) =>
+        [.. found.Select(disk => disk.Xml).Where(ErrorPolicy.NeedsCorrection).Select(disk => $"{ErrorPolicy.Corrected(disk)}")];
 
     bool IsOutdatedReader(PoolDisk disk, VolumeInfo top, IReadOnlyList<VolumeInfo> all)
     {

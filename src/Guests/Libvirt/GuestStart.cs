@@ -13,6 +13,7 @@ sealed class GuestStart(
     static readonly TimeSpan MigrationNoteLasts = TimeSpan.FromMinutes(10);
 
     readonly LiveHost host = disks.Host;
+    readonly ColdStart coldStart = new(poolDisks, disks.Host.Libvirt.Root);
 
     /// <summary>When libvirt announced each incoming migration. Its <c>prepare</c> call looks like that of a start.</summary>
     readonly ConcurrentDictionary<Guid, long> migrations = [];
@@ -27,7 +28,7 @@ sealed class GuestStart(
         var isIncoming = migrations.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrationNoteLasts;
         if (poolDisks.IsManagedByHand(domain, found))
         {
-            return await CheckOnlyAsync(domain, found, isIncoming);
+            return await CheckOnlyAsync(domain, found, isIncoming, isAutostart);
         }
         disks.RefuseUnready(needsHostId: true);
         var isRegistered = PortableXml.RevisionOf(domain) is not null;
@@ -36,6 +37,10 @@ sealed class GuestStart(
         var all = await disks.SettledAsync([.. found.SelectMany(disk => disk.Ids)], toWrite: !isIncoming);
         var verified = await attachments.VerifyAsync(domain, found, all, isIncoming);
         RefuseRepeatedDisk(domain, verified);
+        if (!isIncoming)
+        {
+            coldStart.RequireErrorPolicy(domain, verified, isAutostart);
+        }
         saved.Begin(domain);
         var next = DefinitionAction.Begin;
         foreach (var disk in verified)
@@ -52,10 +57,14 @@ sealed class GuestStart(
     }
 
     /// <summary>This guest is activated, watched and migrated manually, so only check that its disks are current.</summary>
-    async Task<DefinitionAction?> CheckOnlyAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isIncoming)
+    async Task<DefinitionAction?> CheckOnlyAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isIncoming, bool isAutostart)
     {
         var all = await host.Volumes.ReadAsync();
-        await attachments.VerifyAsync(domain, found, all, isIncoming);
+        var verified = await attachments.VerifyAsync(domain, found, all, isIncoming);
+        if (!isIncoming)
+        {
+            coldStart.RequireErrorPolicy(domain, verified, isAutostart);
+        }
         return definitions.MayBeRegistered(domain, all) ? DefinitionAction.Begin : null;
     }
 

@@ -38,13 +38,16 @@ sealed class LibvirtGuests : ILibvirtGuests
         resume = new GuestResume(disks, poolDisks, elements, stop, saved);
         follower = new GuestFollower(disks, attachments, stop, plugging, saved, definitions);
         unplug = new DiskUnplug(disks, poolDisks, metadata, plugging, definitions);
-        plug = new DiskPlug(disks, managed, poolDisks, elements, metadata, attachments);
+        plug = new DiskPlug(disks, managed, poolDisks, elements, metadata, attachments, definitions);
         imports = new DiskImports(disks, elements, attachments);
         relinking = new Relinking(disks, poolDisks, elements, metadata, attachments);
         paths = new PathUpkeep(disks, poolDisks, elements, metadata, saved, definitions);
+        ErrorPolicies = new ErrorPolicyUpkeep(disks, poolDisks, definitions);
     }
 
     public GuestDefinitions Definitions { get; }
+
+    public ErrorPolicyUpkeep ErrorPolicies { get; }
 
     public PendingUpgrades Upgrades => disks.Host.Upgrades;
 
@@ -66,6 +69,8 @@ sealed class LibvirtGuests : ILibvirtGuests
                 return Reply() with { Next = await start.PrepareAsync(domain, found, request.IsAutostart == true) };
             case "restore" when found.Count > 0 && !poolDisks.IsManagedByHand(domain, found):
                 return await ResumeAsync(domain, found);
+            case "restore" when GuestResume.WithErrorPolicy(found) is [_, ..] corrected:
+                return Reply() with { Disks = corrected };
             case "release":
                 start.ForgetMigration(domain.Uuid);
                 stop.ForgetStarting(LibvirtAddress.Of(domain.Uuid));
@@ -113,8 +118,9 @@ sealed class LibvirtGuests : ILibvirtGuests
 
     public Task RunAsync(CancellationToken ending)
     {
-        _ = new DeferredStarts(disks, poolDisks).RunAsync(ending).NoteDefects("starting deferred guests");
+        _ = new DeferredStarts(disks, poolDisks, ErrorPolicies).RunAsync(ending).NoteDefects("starting deferred guests");
         _ = paths.RunAsync(ending).NoteDefects("maintaining the paths of disks");
+        _ = ErrorPolicies.RunAsync(ending).NoteDefects("correcting error policies");
         ending.Register(disks.Host.Links.Stop);
         return follower.RunAsync(ending);
     }

@@ -15,5 +15,8 @@ sealed record GuestOperations(
     ];
 
     public IEnumerable<WarningReply> Warnings =>
-        [.. Attachments.Warnings, .. Libvirt.Definitions.Upkeep.Warnings, .. Libvirt.Definitions.Restarts.Warnings];
+    [
+        .. Attachments.Warnings, .. Libvirt.ErrorPolicies.Warnings, .. Libvirt.Definitions.Upkeep.Warnings,
+        .. Libvirt.Definitions.Restarts.Warnings,
+    ];
 }

@@ -66,7 +66,7 @@ public sealed class LibvirtDiskTests
                 <devices><controller type='scsi' model='virtio-scsi'/>{disk}</devices></domain>" | virsh define /dev/stdin
             """);
         static string Disk(string path, string driver) =>
-            $"<disk><driver {driver}/><source file='{path}'/><target dev='sda' bus='scsi'/></disk>";
+            $"<disk><driver {driver} error_policy='stop'/><source file='{path}'/><target dev='sda' bus='scsi'/></disk>";
         await DefineAsync(a, Disk(await a.DoAsync("spm volume info db --print libvirt-path"), "type='qcow2'"));
         await a.RefusedAsync("virsh start other", "in use by guest 'vm' on this host");
 
