@@ -61,12 +61,12 @@ public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<
     /// <summary>The name or host id of the host to fence.</summary>
     public string Host { get; init; } = "";
 
-    /// <summary>Fence the host only if its fence agent reports that it is already off, and leave it off.</summary>
+    /// <summary>Fence the host only if its fence agent reports that it is already off.</summary>
     public bool OnlyIfOff { get; init; }
 }
 
 /// <param name="Volumes">The number of volumes released; 0 if the host was already fenced.</param>
-/// <param name="Problem">Why the host could not be powered on again.</param>
+/// <param name="Problem">Why the host was not powered on again.</param>
 public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null);
 
 /// <summary>Remove a host that is stopped or dead from the pool, so that its name and host id can be used again.</summary>

@@ -52,6 +52,14 @@ sealed partial class FenceAgent(string file, string host, TimeProvider clock, ui
             && !options.Exists(one => one.Name == "sbd" && one.Value.Equals("trusted", StringComparison.OrdinalIgnoreCase));
     }
 
+    /// <summary>The agent and its options, in a form that is equal for two files that say the same.</summary>
+    /// <exception cref="Refusal">The file cannot be used.</exception>
+    public string ReadSettings()
+    {
+        var (agent, options) = Read(file);
+        return string.Join('\n', options.Select(one => $"{one.Name}={one.Value}").Order(StringComparer.Ordinal).Prepend(agent));
+    }
+
     /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
     async Task<(int ExitCode, string Output)> RunAsync(string action, params int[] expected)
     {
@@ -82,7 +90,10 @@ sealed partial class FenceAgent(string file, string host, TimeProvider clock, ui
             .OrderByDescending(one => one.Value.Length)
             .Aggregate(await errors.AllAsync(clock, TimeSpan.FromSeconds(1)), (text, one) =>
                 text.Replace(one.Value, "***", StringComparison.Ordinal));
-        var last = redacted.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).TakeLast(2);
+        var lines = redacted.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        // The agents' library may print Python's warnings around the errors that it logs.
+        var logged = lines.Where(line => line.Contains(" ERROR: ", StringComparison.Ordinal)).ToArray();
+        var last = (logged is [] ? lines : logged).TakeLast(2);
         throw Refusal.Unavailable($"{what} exited with {process.ExitCode}: {string.Join(' ', last.DefaultIfEmpty("no reason given"))}"
             + string.Concat(options.Where(one => InlineComment().IsMatch(one.Value)).Select(one =>
                 $". The value of '{one.Name}' includes the text after '#'; a comment needs a line of its own")));

@@ -21,9 +21,12 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     /// <summary>The names of the hosts that have a file or a further level of their own.</summary>
     public IReadOnlyList<string> Hosts =>
     [
-        .. Entries(folder).Where(File.Exists).Select(path => Path.GetFileName(path)).Where(name => name != DefaultFile)
+        .. Current(folder).Where(File.Exists).Select(path => Path.GetFileName(path)).Where(name => name != DefaultFile)
             .Union(Entries(folder).Select(HostOfLevel).OfType<string>()).Order(StringComparer.Ordinal),
     ];
+
+    /// <summary>The old copies of hosts' files and levels.</summary>
+    public IEnumerable<FenceLeftover> Leftovers => Entries(folder).Select(FenceLeftover.Of).OfType<FenceLeftover>();
 
     /// <summary>The entries that are named like a further level, but are not used as one.</summary>
     public IEnumerable<string> UnusedLevels =>
@@ -50,17 +53,18 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             if (HostOfLevel(directory) is not null)
             {
                 // R39: an entry that cannot be read fails its level, because it may stand for a power supply.
-                var agents = Entries(directory).Select(file => new FenceAgent(file, host, clock, owner) { IsFurther = true });
-                levels.Add(new(number, [.. agents]));
+                var agents = Current(directory).Select(file => new FenceAgent(file, host, clock, owner) { IsFurther = true });
+                var leftovers = Entries(directory).Select(FenceLeftover.Of).OfType<FenceLeftover>();
+                levels.Add(new(number, [.. agents]) { Leftovers = [.. leftovers] });
             }
         }
         return levels;
     }
 
     /// <summary>R39: finds the first level whose agents all control power and report its state. Nothing is switched.</summary>
-    /// <returns>The level, whether it has cut the host's power, and why the earlier levels were passed over.</returns>
+    /// <returns>The level, its agents that report "on", and why the earlier levels were passed over.</returns>
     /// <exception cref="Refusal">No level can be used.</exception>
-    public async Task<(FenceLevel Level, bool IsOff, string? PassedOver)> ReachAsync(string host)
+    public async Task<(FenceLevel Level, List<FenceAgent> Powered, string? PassedOver)> ReachAsync(string host)
     {
         List<Refusal> failures = [];
         string Reasons() => string.Join("; ", failures.Select(failed => failed.Message.TrimEnd('.'))) + ".";
@@ -69,7 +73,7 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
             try
             {
                 await level.RequirePowerAgentsAsync();
-                return (level, await level.IsOffAsync(), failures is [] ? null : Reasons());
+                return (level, await level.FindPoweredAsync(), failures is [] ? null : Reasons());
             }
             catch (Refusal failed)
             {
@@ -85,6 +89,8 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
         var host = LevelName().Match(Path.GetFileName(path)).Groups[1].Value;
         return host is not ("" or DefaultFile) && Entries(path).Any() ? host : null;
     }
+
+    static IEnumerable<string> Current(string directory) => Entries(directory).Where(path => FenceLeftover.Of(path) is null);
 
     /// <summary>A directory's entries, without hidden files and the backups of editors.</summary>
     static IEnumerable<string> Entries(string directory) => !Directory.Exists(directory) ? []

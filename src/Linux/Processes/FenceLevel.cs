@@ -4,25 +4,36 @@ namespace OvirtSpm.Linux.Processes;
 /// <remarks>They run one after another, because a power distribution unit may accept only one login at a time.</remarks>
 sealed record FenceLevel(int Number, IReadOnlyList<FenceAgent> Agents)
 {
-    /// <exception cref="Refusal">An agent fences storage access instead of power, or cannot be run.</exception>
+    /// <summary>The files that look like old copies. They are never run.</summary>
+    public IReadOnlyList<FenceLeftover> Leftovers { get; init; } = [];
+
+    /// <exception cref="Refusal">An agent fences storage access instead of power, cannot be run, or may be missing.</exception>
     public async Task RequirePowerAgentsAsync()
     {
+        if (Leftovers.FirstOrDefault(leftover => !leftover.HasOriginal) is { } alone)
+        {
+            // R39: it may be the only file for a power supply.
+            throw Refusal.Invalid($"{alone.Advice}. Until then, fence level {Number} is not used.");
+        }
         foreach (var agent in Agents)
         {
             await agent.RequirePowerAgentAsync();
         }
     }
 
-    /// <summary>Whether all agents report "off". Each is asked, because the level is useless unless all of them answer.</summary>
+    /// <summary>The agents that report "on". Each is asked, because the level is useless unless all of them answer.</summary>
     /// <exception cref="Refusal">An agent failed.</exception>
-    public async Task<bool> IsOffAsync()
+    public async Task<List<FenceAgent>> FindPoweredAsync()
     {
-        var isOff = true;
+        List<FenceAgent> powered = [];
         foreach (var agent in Agents)
         {
-            isOff &= !await agent.IsOnAsync();
+            if (await agent.IsOnAsync())
+            {
+                powered.Add(agent);
+            }
         }
-        return isOff;
+        return powered;
     }
 
     /// <exception cref="Refusal">An agent failed. The later ones were not run.</exception>
@@ -35,10 +46,10 @@ sealed record FenceLevel(int Number, IReadOnlyList<FenceAgent> Agents)
     }
 
     /// <exception cref="Refusal">An agent failed. All others were run.</exception>
-    public async Task SwitchOnAsync()
+    public static async Task SwitchOnAsync(IEnumerable<FenceAgent> agents)
     {
         List<string> failures = [];
-        foreach (var agent in Agents)
+        foreach (var agent in agents)
         {
             try
             {

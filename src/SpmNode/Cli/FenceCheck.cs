@@ -1,3 +1,4 @@
+using OvirtSpm.Linux;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -12,10 +13,13 @@ static class FenceCheck
         {
             var others = (await OtherHostsAsync(node)).ToList();
             var covered = agents.Hosts.Union(others.Where(agents.Has)).ToList();
+            var checks = covered.Select(host => new FenceLevelCheck(host, () => RunsAsync(node, host)).RunAsync(agents));
             return
             [
                 .. await CheckPacemakerAsync(node, hasAgent: covered is not [] || agents.Has(FenceAgents.DefaultFile)),
-                .. (await Task.WhenAll(covered.Select(host => CheckLevelsAsync(agents, host)))).SelectMany(findings => findings),
+                .. (await Task.WhenAll(checks)).SelectMany(findings => findings),
+                .. agents.Leftovers.Where(leftover => !covered.Contains(Path.GetFileName(leftover.FilePath)))
+                    .Select(leftover => Finding.Wrong("fencing", leftover.Advice)),
                 .. agents.UnusedLevels.Select(path => Finding.Wrong("fencing", $"{path} is not used as a fence level. A further level is "
                     + "a directory, named HOST.level2 to HOST.level9, with one file for each of its agents")),
                 .. (covered is [] ? [] : others).Except(covered).Select(host => Finding.Wrong(
@@ -47,35 +51,19 @@ static class FenceCheck
         }
     }
 
-    /// <summary>Checks every agent of every level, because a further level is otherwise first used in a power failure.</summary>
-    public static async Task<List<Finding>> CheckLevelsAsync(FenceAgents agents, string host)
+    /// <summary>A host that has just been switched off is still listed as live, so its machine must answer too.</summary>
+    static async Task<bool> RunsAsync(NodeClient node, string name)
     {
-        List<Finding> findings = [];
-        foreach (var level in agents.LevelsOf(host))
+        try
         {
-            foreach (var agent in level.Agents)
-            {
-                try
-                {
-                    if (agent.IsUntrustedSbd())
-                    {
-                        findings.Add(Finding.Note("fencing", $"fence_sbd reports that '{host}' is off once a message is on its disk, even "
-                            + "if the host keeps running. Use a power agent. If no host ever runs guests without SBD, add the line "
-                            + $"'sbd=trusted' to {agent.FilePath}"));
-                    }
-                    await agent.RequirePowerAgentAsync();
-                    var state = await agent.IsOnAsync() ? "on" : "off";
-                    findings.Add(Finding.Fine("fencing", agent.IsFurther
-                        ? $"the agent '{Path.GetFileName(agent.FilePath)}' of level {level.Number} reports that '{host}' is {state}"
-                        : $"the agent reports that '{host}' is {state}"));
-                }
-                catch (Refusal failed)
-                {
-                    findings.Add(Finding.Wrong("fencing", failed.Message));
-                }
-            }
+            return (await node.HostsAsync()).FirstOrDefault(host => host.Name == name) is { State: "live", Url: [_, ..] url }
+                && await MachineProbe.AnswersAsync(url);
         }
-        return findings;
+        catch (Refusal)
+        {
+            // PoolCheck reports an unreachable node.
+            return false;
+        }
     }
 
     static async Task<IEnumerable<string>> OtherHostsAsync(NodeClient node)

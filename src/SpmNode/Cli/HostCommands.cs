@@ -88,7 +88,7 @@ static class HostCommands
     static Command Fence()
     {
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
-        var command = new Command("fence", "Power a host off through its fence agent, release its volumes, and power it on again.")
+        var command = new Command("fence", "Power a host off through its fence agent, release its volumes, and power it on if it was on.")
             { host, yes, url, json };
         command.SetAction(async parsed =>
         {

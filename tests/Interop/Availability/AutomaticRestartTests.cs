@@ -25,10 +25,14 @@ public sealed class AutomaticRestartTests
         Assert.Matches(@"plain +running +hosta +\S+ +off\n", listed);
 
         await FailOverAsync(guest, a, b, "first");
+        // R39: a host that was found off stays off.
+        Assert.Equal(1, a.Boots);
+        await a.PowerAsync("on");
         await a.ReadyAsync();
         await Task.Delay(Acquaintance);
         await FailOverAsync(guest, b, a, "second");
 
+        await b.PowerAsync("on");
         await b.ReadyAsync();
         Assert.Equal(("vm", ""), (await a.DoAsync("virsh list --name"), await b.DoAsync("virsh list --name")));
         await a.UntilAsync($"{RackHost.Get}/health | grep \"guest 'plain' is interrupted\"");

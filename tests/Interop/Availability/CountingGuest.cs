@@ -55,13 +55,11 @@ sealed class CountingGuest(Rack rack, string name)
     public long WritesOn(RackHost host) =>
         new FileInfo($"{rack.Folder}/{host.Name}/guest/{name}") is { Exists: true } serial ? serial.Length : 0;
 
-    /// <returns>The host, among these, on which the guest has written again.</returns>
-    public async Task<RackHost> RunsOnAsync(params RackHost[] hosts)
+    /// <summary>Waits until the guest has written again on this host.</summary>
+    public Task RunsOnAsync(RackHost host)
     {
-        var before = hosts.ToDictionary(host => host, WritesOn);
-        bool Writes(RackHost host) => WritesOn(host) > before[host] + 1;
-        await Rack.UntilAsync($"{name} writes on {hosts[0].Name}", () => Task.FromResult(hosts.Any(Writes)));
-        return Assert.Single(hosts, Writes);
+        var before = WritesOn(host);
+        return Rack.UntilAsync($"{name} writes on {host.Name}", () => Task.FromResult(WritesOn(host) > before + 1));
     }
 
     /// <summary>The checksum of the NVRAM and the TPM.</summary>

@@ -94,7 +94,9 @@ public sealed class PacemakerTests
             await other.BecomeSpmAsync();
             await victim.DoAsync($"other={other.Name}; {action}\nrack await sh -c \"{sign}\"");
             await victim.PowerAsync("off");
-            await rack.SettledAsync(guest, victim = await guest.RunsOnAsync(other, victim));
+            await guest.RunsOnAsync(other);
+            await victim.PowerAsync("on");
+            await rack.SettledAsync(guest, victim = other);
         }
         Assert.Equal($"{disks}", await victim.DoAsync("virsh domblklist vm | grep -c ' vd'"));
         Assert.Equal(2 + rounds.Length, rack.A.Boots + rack.B.Boots);
@@ -110,7 +112,9 @@ public sealed class PacemakerTests
         await rack.ManageAsync(guest);
         await rack.B.DoAsync("spm host handover --to hostb --domain next");
         await rack.A.PowerAsync("off");
-        var host = await guest.RunsOnAsync(rack.B, rack.A);
+        var host = rack.B;
+        await guest.RunsOnAsync(host);
+        await rack.A.PowerAsync("on");
         await rack.SettledAsync(guest, host);
         Assert.Contains("vdb", await host.DoAsync("virsh domblklist vm"));
         Assert.Equal(1, rack.B.Boots);

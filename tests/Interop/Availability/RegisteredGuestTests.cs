@@ -40,6 +40,7 @@ public sealed class RegisteredGuestTests
         // The returning host still has the files of its interrupted run.
         await guest.RunsOnAsync(b);
         await guest.ChangeFirmwareAsync(b, "third");
+        await a.PowerAsync("on");
         await a.ReadyAsync();
         await a.RefusedAsync("virsh start vm", "is using it there");
         await b.DoAsync("virsh destroy vm");
@@ -80,7 +81,7 @@ public sealed class RegisteredGuestTests
         await rack.A.PowerAsync("off");
         Assert.Contains("a later attempt gets it fenced", await CallAsync(rack.B, $"\"start\", {Disk}"));
         Assert.Contains("\"log\":\"\"", await CallAsync(rack.B, $"\"ha_start\", {Disk}"));
-        Assert.Equal(2, rack.A.Boots);
+        Assert.Equal(1, rack.A.Boots);
     }
 
     [Fact(Explicit = true)]

@@ -67,13 +67,11 @@ public sealed class RestartTimeTests
             await Task.Delay(TimeSpan.FromSeconds(45 + (7 * round)));
             var watch = Stopwatch.StartNew();
             await victim.PowerAsync("off");
-            // Pacemaker starts the guest on whichever host gets the disks first.
-            var host = await guest.RunsOnAsync(other, victim);
+            await guest.RunsOnAsync(other);
             seconds.Add((int)watch.Elapsed.TotalSeconds);
-            // No host is fenced for a directory.
             await victim.PowerAsync("on");
-            await (usesPacemaker ? rack.SettledAsync(guest, host) : victim.ReadyAsync());
-            (victim, other) = host == other ? (other, victim) : (victim, other);
+            await (usesPacemaker ? rack.SettledAsync(guest, other) : victim.ReadyAsync());
+            (victim, other) = (other, victim);
         }
         await guest.VerifyAsync(victim, Rounds);
         return string.Join(", ", seconds);

@@ -20,6 +20,7 @@ apply_power() {
         pid=$(cat "$own/pid")
         ip link del "$1"; kill -9 "$pid"; await test ! -e "/proc/$pid"; rm "$own/pid"
     elif [[ $2 == on && ! -e $own/pid && ! -e $own/broken ]]; then
+        rm -f "$own/claimed"
         unshare -n -m -u -i -p -f --kill-child --mount-proc "${clean[@]}" "$self" boot "$1" >>"$own/log/boot.log" 2>&1 </dev/null &
         await grep . "/proc/$!/task/$!/children"; read -r pid <"/proc/$!/task/$!/children"
         ip link add "$1" up master br0 type veth peer eth0 address "02:00:00:00:00:0$(number "$1")" netns "$pid"

@@ -34,6 +34,14 @@ public sealed class FenceAgentsTests : IDisposable
         Assert.EndsWith("exited with 1: cannot use ip=10.0.0.2 pasword=*** action=off", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_failure_is_reported_by_its_logged_errors_alone()
+    {
+        var agents = Configure("printf '%s\\n' '  import pipes' '10:00:00,000 ERROR: Failed: no route' '' >&2; exit 1", "");
+        var refusal = await Assert.ThrowsAsync<Refusal>(agents.Of("b").IsOnAsync);
+        Assert.EndsWith("exited with 1: 10:00:00,000 ERROR: Failed: no route", refusal.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("action=reboot\n", "sets an action")]
     [InlineData("hunter2\n", "line 2 of")]

@@ -120,11 +120,96 @@ public sealed class FenceLevelTests : IDisposable
     public async Task Doctor_asks_every_agent_of_every_level_and_switches_nothing()
     {
         Set("left.dead");
-        var findings = await FenceCheck.CheckLevelsAsync(agents, "b");
+        var findings = await CheckAsync("b");
         Assert.Equal([true, false, true], findings.Select(finding => finding.Ok));
         Assert.Contains("b.level2/left", findings[1].Text, StringComparison.Ordinal);
         Assert.Equal("the agent 'right' of level 2 reports that 'b' is on", findings[2].Text);
         Assert.Equal(["status bmc", "status left", "status right"], scripts.Noted);
+    }
+
+    [Theory]
+    [InlineData("bmc.off", true, "fence level 1 reports that 'b' is off, but that host is running", null)]
+    [InlineData("left.off right.off", true, "fence level 2 reports that 'b' is off, but that host is running", null)]
+    [InlineData("left.off", true, null, "the agent 'left' of level 2 reports that 'b' is off, but that host is running")]
+    [InlineData("bmc.off left.off right.off", false, null, null)]
+    public async Task R39_doctor_fails_a_level_that_calls_a_running_host_off(string states, bool runs, string? wrong, string? note)
+    {
+        Set(states.Split(' '));
+        var findings = await CheckAsync("b", runs);
+        Assert.Equal(wrong, findings.SingleOrDefault(finding => !finding.Ok)?.Text[..(wrong?.Length ?? 0)]);
+        Assert.Equal(note, findings.SingleOrDefault(finding => finding.IsNote == true)?.Text[..(note?.Length ?? 0)]);
+    }
+
+    [Theory]
+    [InlineData("left.bak")]
+    [InlineData("left.BAK2")]
+    [InlineData("left.orig")]
+    [InlineData("left.old")]
+    [InlineData("left.dpkg-old")]
+    [InlineData("left.rpmsave")]
+    [InlineData("left.bak.20270104")]
+    [InlineData("left.2027-01-04")]
+    [InlineData("left_old")]
+    [InlineData("left - Copy (2)")]
+    [InlineData("#left#")]
+    public async Task R39_a_leftover_fails_the_doctor_and_is_never_run(string name)
+    {
+        Set("bmc.dead");
+        Configure($"b.level2/{name}", "ip=stale");
+        Assert.Contains(await CheckAsync("b"), finding => !finding.Ok && finding.Text.StartsWith(At($"fence/b.level2/{name} looks like")));
+        var found = await ReachAsync();
+        await found.OffAsync();
+        await found.OnAsync();
+        Assert.Contains("off left", scripts.Noted);
+        Assert.DoesNotContain(scripts.Noted, line => line.EndsWith("stale", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("pdu-old")]
+    [InlineData("left.2")]
+    [InlineData("left.rack1.example.org")]
+    [InlineData("10.0.1.101")]
+    [InlineData("backup")]
+    public async Task An_outlet_with_an_ordinary_name_is_switched(string name)
+    {
+        Set("bmc.dead");
+        Configure($"b.level2/{name}", "ip=third");
+        await (await ReachAsync()).OffAsync();
+        Assert.Contains("off third", scripts.Noted);
+    }
+
+    [Fact]
+    public async Task R39_a_level_is_passed_over_if_a_leftover_may_stand_for_a_power_supply()
+    {
+        Set("bmc.dead");
+        File.Move(At("fence/b.level2/left"), At("fence/b.level2/left.old"));
+        Assert.Contains("left.old looks like a leftover", (await Assert.ThrowsAsync<Refusal>(ReachAsync)).Message);
+        Assert.Equal(["status bmc"], scripts.Noted);
+    }
+
+    [Fact]
+    public void A_leftover_of_a_hosts_file_is_no_host()
+    {
+        Configure("b.bak", "ip=stale");
+        Assert.Equal(["b"], agents.Hosts);
+        Assert.Equal(At("fence/b.bak"), Assert.Single(agents.Leftovers).FilePath);
+    }
+
+    [Fact]
+    public async Task Doctor_fails_two_files_for_one_outlet()
+    {
+        Configure("b.level2/right", "# the second power supply\nIP = left");
+        Assert.Contains("has the same options as", Assert.Single(await CheckAsync("b"), finding => !finding.Ok).Text);
+    }
+
+    [Fact]
+    public async Task R39_an_outlet_that_was_found_off_stays_off()
+    {
+        Set("bmc.dead", "left.off");
+        var found = await ReachAsync();
+        await found.OffAsync();
+        await found.OnAsync();
+        Assert.Equal((true, false), (File.Exists(At("left.off")), File.Exists(At("right.off"))));
     }
 
     [Theory]
@@ -145,12 +230,14 @@ public sealed class FenceLevelTests : IDisposable
     {
         File.Copy(agent, At("fence_sbd"));
         Configure("c", "ip=disk", At("fence_sbd"));
-        var findings = await FenceCheck.CheckLevelsAsync(agents, "c");
+        var findings = await CheckAsync("c");
         Assert.EndsWith($"'sbd=trusted' to {At("fence/c")}", Assert.Single(findings, finding => finding.IsNote == true).Text);
         Assert.All(findings, finding => Assert.True(finding.Ok));
         await File.AppendAllTextAsync(At("fence/c"), "sbd=trusted\r\n");
-        Assert.Null(Assert.Single(await FenceCheck.CheckLevelsAsync(agents, "c")).IsNote);
+        Assert.Null(Assert.Single(await CheckAsync("c")).IsNote);
     }
+
+    Task<List<Finding>> CheckAsync(string host, bool runs = true) => new FenceLevelCheck(host, () => Task.FromResult(runs)).RunAsync(agents);
 
     async Task<HostSwitch> ReachAsync()
     {

@@ -30,8 +30,8 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 
     public async Task<HostSwitch> ReachAsync(HostRecord host)
     {
-        var (level, isOff, passedOver) = await agents.ReachAsync(host.Name);
-        return new HostSwitch(isOff, () => SwitchOffAsync(host, level), level.SwitchOnAsync)
+        var (level, powered, passedOver) = await agents.ReachAsync(host.Name);
+        return new HostSwitch(WasOff: powered is [], () => SwitchOffAsync(host, level), () => FenceLevel.SwitchOnAsync(powered))
         {
             Detour = passedOver is null ? null : $"Fence level {level.Number} was used, because {passedOver}",
         };
@@ -41,7 +41,7 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
     {
         // R39: the state is read after the last agent has switched, because one live power supply keeps the host running.
         await level.SwitchOffAsync();
-        if (!await level.IsOffAsync())
+        if (await level.FindPoweredAsync() is not [])
         {
             throw Refusal.Conflict($"the fence agent of '{host.Name}' reported success, but its status says that the host is still on.");
         }

@@ -44,7 +44,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             }
             if (record.BootId == membership.Identity.BootId)
             {
-                throw Refusal.Conflict($"{host} is on the SPM's own machine. Move the role first with 'spm host hand-over'.");
+                throw Refusal.Conflict($"{host} is on the SPM's own machine. Move the role first with 'spm host handover'.");
             }
             if (power?.Covers(record) != true)
             {
@@ -67,7 +67,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
                 // R38: the host may have returned while an agent took its time, so this check comes last.
                 await RefuseUnlessSilentAsync(host, power, found.WasOff);
             }
-            return await AttemptAsync(host, power, request.OnlyIfOff ? found with { OnAsync = () => Task.CompletedTask } : found);
+            return await AttemptAsync(host, power, found);
         }
         finally
         {
@@ -221,13 +221,22 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             // R39: an agent that failed may still have cut the power, possibly of another machine.
             staysOff = await PowerOnAsync(found);
         }
-        return failure is null ? new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff }
-            : throw (staysOff is null ? failure : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}"));
+        if (failure is null)
+        {
+            return new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff };
+        }
+        throw staysOff is null || found.WasOff ? failure : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}");
     }
 
     /// <returns>Why the host stays off; null if it was powered on.</returns>
     static async Task<string?> PowerOnAsync(HostSwitch found)
     {
+        if (found.WasOff)
+        {
+            // R39: agents also call a suspended machine "off", and 'on' would resume the very boot that was fenced.
+            return "The host was found off, and the pool does not switch such a host on. If it is suspended, boot it anew instead of "
+                + "resuming it";
+        }
         try
         {
             await found.OnAsync();
