@@ -11,6 +11,7 @@ static class NodeProblems
     static readonly Dictionary<string, (string Title, string Command)> kinds = new()
     {
         [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
+        [ProblemCode.FencedHostRuns] = ("a fenced host is still running", "spm events --kind host-fenced"),
         [ProblemCode.GuestInterrupted] = ("a guest is interrupted", "spm guest list --all"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
@@ -55,6 +56,10 @@ static class NodeProblems
         {
             // The SPM notices a start only at its next survey.
             return pool.Reports.Exists(one => one.Guests.Any(guest => guest.Name == warning.Guest && guest.State == "running"));
+        }
+        if (warning is { Code: ProblemCode.FencedHostRuns, HostId: { } fenced })
+        {
+            return pool.Reports.Exists(one => one.Status.HostId == fenced && one.Warnings.Any(own => own.Code == warning.Code));
         }
         if (warning.Code == ProblemCode.ExtendRefused)
         {

@@ -141,7 +141,12 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         var halting = Halt.RunAsync(running.Token).NoteDefects("the halt after a revert");
         try
         {
-            await RunToEndAsync(joined, stop);
+            if (await TryLockHostIdAsync(stop))
+            {
+                // The watch outlasts the request to stop, because a stopping node still serves its volumes.
+                _ = volumes.WatchForFenceAsync(running.Token).NoteDefects("watching for this boot's fence");
+                await RunToEndAsync(joined, stop);
+            }
         }
         finally
         {
@@ -154,10 +159,6 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     async Task RunToEndAsync(Action joined, CancellationToken stop)
     {
-        if (!await TryLockHostIdAsync(stop))
-        {
-            return;
-        }
         // R21: all writes of the previous process have completed, so a watchdog that it left armed may be disarmed. An unsuitable watchdog
         // is rejected here.
         if (membership.Guard.Watchdog.Prepare(membership.ControlArea.Timing) is { } unfit)
@@ -339,6 +340,10 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         {
             try
             {
+                if (Pool is { } pool)
+                {
+                    await pool.TendAsync();
+                }
                 await volumes.TendAsync(membership.Generation);
             }
             catch (Exception later) when (later is IOException or Refusal)

@@ -39,6 +39,9 @@ interface IHostedPool : ITakeover
     /// <returns>False if the map could not be read.</returns>
     Task<bool> DropUnmarkedAsync();
 
+    /// <summary>R40: stops serving all volumes if this host's boot turns out to be fenced. Runs until then, or until it is stopped.</summary>
+    Task WatchForFenceAsync(CancellationToken stop) => Task.CompletedTask;
+
     /// <summary>Takes over the activations that the previous generation left. Called after the host id has been acquired.</summary>
     /// <returns>Log messages about what was found.</returns>
     /// <exception cref="Refusal">The activations belong to another machine, so this host must not use the host id.</exception>

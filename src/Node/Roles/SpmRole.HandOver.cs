@@ -49,7 +49,7 @@ sealed partial class SpmRole
                 : Sleep.IsClosed ? "its machine is going to sleep"
                 : membership.ForeignHosts() is [var stranger, ..] ? $"host id {stranger} has no spm host record"
                 : isolation.IsCutOff ? "it reaches fewer than half of the other hosts over the network"
-                : health?.Problem;
+                : pool.WhyUnfit ?? health?.Problem;
             if (unfit is not null)
             {
                 return new HandOverNoticeReply(false, unfit);
@@ -121,7 +121,7 @@ sealed partial class SpmRole
         }
         var preferences = membership.Preferences;
         bool WantsRole() => preferences.Preference != 0 && !preferences.Maintenance && !Sleep.IsClosed;
-        bool IsFit() => health?.Problem is null && isolation.IsStable(Now);
+        bool IsFit() => pool.WhyUnfit is null && health?.Problem is null && isolation.IsStable(Now);
         bool IsTooSoon() => Now - followed.Since < RestInterval || Now - askedAt < AskInterval;
         bool IsSpmAlive() => membership.Keeper?.Hosts.Find(seen.OwnerId) is { State: HostState.Live };
         if (succession is null || !WantsRole() || seen.IsFree || !seen.IsReadable || !IsFit() || IsTooSoon() || !IsSpmAlive()

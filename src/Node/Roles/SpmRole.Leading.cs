@@ -124,7 +124,7 @@ sealed partial class SpmRole
                     break;
                 }
                 if ((Interlocked.Exchange(ref order, null)
-                    ?? reasons.Next(Now, leader, epoch, membership.Preferences, health?.Problem)) is { } wanted)
+                    ?? reasons.Next(Now, leader, epoch, membership.Preferences, pool.WhyUnfit ?? health?.Problem)) is { } wanted)
                 {
                     leaving = await PrepareAsync(wanted, begun, writing, lost);
                     continue;

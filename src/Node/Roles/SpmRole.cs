@@ -60,7 +60,7 @@ sealed partial class SpmRole(
         }
     }
 
-    /// <summary>Why this host cannot campaign: the lease is unreadable, or another program holds a host id (R23). Null otherwise.</summary>
+    /// <summary>Why this host cannot campaign, as when the lease is unreadable or another program holds a host id (R23).</summary>
     public string? WhyNotElected { get; private set; }
 
     /// <summary>R34, R36: quick takeover would replace the SPM on another host, and has not already failed to.</summary>
@@ -265,7 +265,7 @@ sealed partial class SpmRole(
             : membership.ForeignHosts() is [var stranger, ..]
                 ? $"host id {stranger} appears to be alive and has no spm host record (oVirt, "
                 + "or another program)"
-            : null;
+            : pool.WhyUnfit;
         problems.Set(RoleProblem.Campaign, WhyNotElected is null ? null : $"not campaigning: {WhyNotElected}");
         if (WhyNotElected is not null)
         {

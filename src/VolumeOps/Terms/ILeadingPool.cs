@@ -21,6 +21,9 @@ interface ILeadingPool : IWorkingPool
     /// <summary>C8: recovers the operations that former SPMs left open. Runs until the term ends.</summary>
     Task RecoverAsync(CancellationToken stop);
 
+    /// <summary>The SPM's periodic checks. Called every few seconds, one call at a time.</summary>
+    Task TendAsync();
+
     /// <summary>Recovers the open operations that can be finished without waiting, and returns.</summary>
     Task RecoverOnceAsync();
 

@@ -5,6 +5,9 @@ namespace OvirtSpm.VolumeOps.Terms;
 /// <summary>Port: takes over the pool as SPM. Each kind of shared storage implements it.</summary>
 interface ITakeover
 {
+    /// <summary>Why this host must not become the SPM; null if it may.</summary>
+    string? WhyUnfit => null;
+
     /// <summary>Starts a term. The caller holds the SPM lease, whose version is the fence's epoch.</summary>
     Task<TermStart> BeginAsync(PoolFence fence);
 

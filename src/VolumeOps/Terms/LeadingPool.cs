@@ -76,6 +76,8 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     public Task RecoverAsync(CancellationToken stop) =>
         fence.Deposed is not null ? Task.CompletedTask : Task.WhenAll(parts.Recovery.RunAsync(stop), parts.Live.RecoverAsync(stop));
 
+    public virtual Task TendAsync() => Task.CompletedTask;
+
     public async Task RecoverOnceAsync()
     {
         await Full.Recovery.RunOnceAsync();

@@ -1,8 +1,11 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Contracts;
 using OvirtSpm.DataPath;
+using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.LvmMetadata.Mapping;
+using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.Tests.Doubles.Activation;
 using OvirtSpm.VolumeOps.Devices;
@@ -256,6 +259,30 @@ public class MappedActivationTests
         kernel.Open();
         await host.Maps.SetAsync(active.Slot, ActivationMode.Inactive, host.Membership.Generation);
         Assert.True(await host.Activator.Shutdown.DropUnmarkedAsync());
+        Assert.Equal("error", kernel.Only.Live[0].Type);
+        Assert.Empty(host.Activator.Active);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task R40_any_read_that_shows_the_tag_cuts_off_an_open_map(bool isLeftByEarlierProcess)
+    {
+        var (host, _, term) = await ActiveAsync();
+        kernel.Open();
+        var fenced = new FencedBoot(host.Membership.Identity.HostId, host.Machine.BootId);
+        await term.Term.CommitAsync("fence", "not fenced", draft => draft.ChangeVgTags([], [fenced.Tag]));
+        if (isLeftByEarlierProcess)
+        {
+            host = await TestHost.JoinAsync(host.Lun, 2, kernel);
+            await host.Activator.Restorer.RestoreAsync();
+        }
+        var watch = new FencedBootWatch(host.Membership, host.Maps, host.Activator, new ManualClock(), NullLogger.Instance);
+        var watching = watch.RunAsync(CancellationToken.None);
+
+        await host.Domain.DetectMoveAsync();
+
+        await watching.WaitAsync(Hang.Limit);
         Assert.Equal("error", kernel.Only.Live[0].Type);
         Assert.Empty(host.Activator.Active);
     }

@@ -4,7 +4,8 @@ namespace OvirtSpm.Simulation.Campaigns;
 
 /// <summary>Many seeds, one world per thread at a time, until all are done, one fails or the caller stops them.</summary>
 internal sealed class Campaign(
-    ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false)
+    ulong firstSeed, int seeds, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false,
+    bool wrongFences = false)
 {
     private readonly Lock guard = new();
     private long next = -1;
@@ -32,7 +33,7 @@ internal sealed class Campaign(
         while (Interlocked.Increment(ref next) is var index && index < seeds && Failure is null && !stop.IsCancellationRequested)
         {
             var seed = firstSeed + (ulong)index;
-            var run = new PoolRun(seed, hosts, cuts, quick, uploads, reverts);
+            var run = new PoolRun(seed, hosts, cuts, quick, uploads, reverts, wrongFences);
             string? verdict = null;
             try
             {

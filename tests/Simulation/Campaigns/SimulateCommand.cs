@@ -31,7 +31,7 @@ internal static class SimulateCommand
 
         var clock = Stopwatch.StartNew();
         var campaign = new Campaign(
-            options.Seed, options.Seeds, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts);
+            options.Seed, options.Seeds, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts, options.WrongFences);
         using (new Timer(_ => Console.Error.WriteLine($"{campaign.Done:N0} of {options.Seeds:N0} seeds, none failed yet"), null, ToldEvery, ToldEvery))
         {
             campaign.Run(Environment.ProcessorCount);
@@ -77,13 +77,14 @@ internal static class SimulateCommand
     {
         Console.WriteLine($"seed {seed}: {verdict}");
         Console.WriteLine($"replay: ./spm simulate --seed {seed} --seeds 1 --hosts {options.Hosts}{(options.Cuts ? " --cuts" : "")}"
-            + $"{(options.Quick ? " --quick" : "")}{(options.Uploads ? " --uploads" : "")}{(options.Reverts ? " --reverts" : "")} --trace");
+            + $"{(options.Quick ? " --quick" : "")}{(options.Uploads ? " --uploads" : "")}{(options.Reverts ? " --reverts" : "")}"
+            + $"{(options.WrongFences ? " --wrong-fences" : "")} --trace");
         return 1;
     }
 
     private static string? Replay(ulong seed, SimulateOptions options, Action<TraceLine> traced)
     {
-        var run = new PoolRun(seed, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts);
+        var run = new PoolRun(seed, options.Hosts, options.Cuts, options.Quick, options.Uploads, options.Reverts, options.WrongFences);
         run.World.Traced = traced;
         try
         {

@@ -17,8 +17,11 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
     /// <summary>The LUN is reverted, or only seems to be.</summary>
     public bool Reverts { get; init; }
 
+    /// <summary>A host returns after it was fenced.</summary>
+    public bool WrongFences { get; init; }
+
     public const string Usage = """
-        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--uploads] [--reverts] [--trace]
+        spm simulate [--seeds N] [--seed S] [--hosts H] [--cuts] [--quick] [--uploads] [--reverts] [--wrong-fences] [--trace]
           whole nodes on a virtual disk, clock and network: half an hour of faults for each seed, checked after every event
           --seeds N   how many seeds (1000)
           --seed S    the first one (1)
@@ -27,6 +30,7 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
           --quick     90 s with quick takeover, fence agents, and an SPM that stalls again and again
           --uploads   instead of random faults, a host writes an upload in place of the SPM, and a write hangs
           --reverts   instead of random faults, the LUN is reverted to a snapshot, or late writes make it look older
+          --wrong-fences   instead of random faults, an agent calls a suspended host off, and that host returns
           --trace     print everything that happens; for one seed
         """;
 
@@ -53,6 +57,9 @@ internal sealed record SimulateOptions(ulong Seed, int Seeds, int Hosts, bool Tr
                     continue;
                 case "--reverts":
                     options = options with { Reverts = true };
+                    continue;
+                case "--wrong-fences":
+                    options = options with { WrongFences = true };
                     continue;
                 case "--seeds" when number is > 0 and <= 100_000_000:
                     options = options with { Seeds = (int)number };

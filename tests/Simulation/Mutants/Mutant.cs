@@ -19,6 +19,9 @@ internal sealed record Mutant(
     /// <summary>Looked for where the LUN is reverted, or only seems to be.</summary>
     public bool Reverts { get; init; }
 
+    /// <summary>Looked for where a host returns after it was fenced.</summary>
+    public bool WrongFences { get; init; }
+
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("revert-repaired", "R57: the SPM repairs a reverted LUN from memory",
@@ -114,6 +117,23 @@ internal sealed record Mutant(
             "src/Storage/Block", "Spm/HostFencing.cs", "if (sign is not null)", "if (sign is { Length: 0 })") { Deposes = true },
         new("every-boot-void", "R40: a fenced host's entries stay void in its later boots",
             "src/Formats", "SpmVolume/HostActivations.cs", " && sector.Owner.BootId == boot ?", " ?") { Deposes = true },
+        new("found-off-powered-on", "R39: a host that was found off is powered on",
+            "src/Storage/Block", "Spm/HostFencing.cs", "if (found.WasOff)", "if (found.WasOff && found.Detour is [])")
+        {
+            WrongFences = true,
+        },
+        new("fenced-boot-serves-on", "R40: a boot that has read its own tag keeps serving its volumes",
+            "src/Storage/Block", "Activation/FencedBootWatch.cs", "await activator.Shutdown.DropFencedAsync()", "await maps.IsFencedAsync()",
+            IsQuick: true) { WrongFences = true },
+        new("renewal-gap-ignored", "R40: a host does not look for a late tag after a gap in its renewals",
+            "src/Storage/Block", "Activation/FencedBootWatch.cs", "< 3 * keeper.Timing.IoTimeout", "< 0 * keeper.Timing.IoTimeout")
+        {
+            WrongFences = true,
+        },
+        new("fenced-renewal-unnoticed", "R40: the SPM neither reports nor tells a fenced boot that renews",
+            "src/Storage/Block", "Spm/FencedRenewals.cs", ".CompareTo(last) > 0", ".CompareTo(last) < 0") { WrongFences = true },
+        new("fenced-boot-leads", "R40: a fenced boot becomes the SPM",
+            "src/Node", "Roles/SpmRole.cs", ": pool.WhyUnfit;", ": null;") { WrongFences = true },
         new("clean-up-fences", "R38: the recovery of an interrupted operation fences the host that blocks it",
             "src/Storage/Block", "Spm/BlockStoragePool.cs",
             "imager, HostNameAsync,", "imager, async id => $\"{await Claims.TryFenceAsync(id)}\",") { Deposes = true },

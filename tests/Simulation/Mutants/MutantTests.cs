@@ -45,6 +45,7 @@ public partial class MutantTests(ITestOutputHelper output)
             { Deposes: true } => ["--quick"],
             { Uploads: true } => ["--uploads"],
             { Reverts: true } => ["--reverts"],
+            { WrongFences: true } => ["--wrong-fences"],
             _ => [],
         };
         var (code, said) = Repository.Run(build.Program, ["simulate", "--seeds", $"{seeds}", .. world], Clone.Root);

@@ -36,7 +36,7 @@ public sealed class FencingScenarioTests
         Assert.Empty(world.AgentActions);
 
         Assert.Null(Try(world, spm, () => spm.NeedingDiskAsync(() => spm.Pool!.AskAsync(new DeleteVolumeRequest(Disk)))));
-        Assert.Equal(["off", "on"], world.AgentActions);
+        Assert.Equal(["off"], world.AgentActions);
     }
 
     [Theory]
@@ -44,7 +44,7 @@ public sealed class FencingScenarioTests
     [InlineData(false, 3)]
     public void R39_failed_attempts_end_with_the_power_on_and_stop_until_an_operator_fences(bool isWrongMachine, int attempts)
     {
-        world.Agent = isWrongMachine ? AgentBehavior.Lies : AgentBehavior.Fails;
+        (world.Agent, world.HidesPowerState) = (isWrongMachine ? AgentBehavior.Lies : AgentBehavior.Fails, true);
         LoseVictim();
         for (var term = 0; term < 5; term++)
         {
@@ -79,7 +79,7 @@ public sealed class FencingScenarioTests
         Assert.Contains("has not succeeded yet", Assert.Single(spm.Pool!.Warnings).Text, StringComparison.Ordinal);
         world.Agent = AgentBehavior.LeavesOff;
         Assert.Null(Activate());
-        Assert.Equal(["off", "on"], world.AgentActions);
+        Assert.Equal(["off"], world.AgentActions);
         world.RunFor(Seconds(4));
         Assert.Empty(spm.Pool.Warnings);
     }
@@ -110,6 +110,32 @@ public sealed class FencingScenarioTests
         Assert.Null(Fence(onlyIfOff: true));
         Assert.Null(Activate());
         Assert.Equal(["off"], world.AgentActions);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void R39_a_host_that_was_found_off_is_never_powered_on(bool isForced, bool agentFails)
+    {
+        world.Agent = agentFails ? AgentBehavior.Fails : AgentBehavior.Works;
+        LoseVictim();
+        var refusal = isForced ? Try(world, spm, () => FenceAsync(spm, victim)) : Activate();
+        Assert.Equal(agentFails, refusal is not null);
+        Assert.Equal(["off"], world.AgentActions);
+    }
+
+    [Fact]
+    public void R40_a_host_that_was_powered_off_just_after_a_renewal_is_not_reported_as_running()
+    {
+        world.Network.Cuts.Add((spm.Id, victim.Id));
+        Assert.Null(Try(world, spm, () => FenceAsync(spm, victim)));
+        for (var second = 0; second < 200; second++)
+        {
+            world.RunFor(Seconds(1));
+            Assert.Empty(spm.Pool!.Warnings);
+        }
     }
 
     [Fact]
@@ -151,7 +177,7 @@ public sealed class FencingScenarioTests
         Assert.Equal(isOff, Activate() is null);
         world.RunFor(Seconds(60));
         Assert.Null(Activate());
-        Assert.Equal(["off", "on"], world.AgentActions);
+        Assert.Equal(isOff ? ["off"] : ["off", "on"], world.AgentActions);
     }
 
     [Fact]
@@ -174,7 +200,7 @@ public sealed class FencingScenarioTests
         world.RunFor(Seconds(10));
         Assert.Equal([victim.Id, victim.Id], fenced);
         world.RunUntil(_ => fenced.Contains(other.Id), Seconds(60), "the slow agent's end");
-        Assert.Equal(["off", "off", "on", "on"], world.AgentActions);
+        Assert.Equal(["off", "off"], world.AgentActions);
     }
 
     private Refusal? Activate() => Try(world, world.Leader!, () => world.Leader!.ActivateAsync(Disk));

@@ -141,6 +141,15 @@ internal sealed class PoolHost
         }
     }
 
+    /// <summary>How often an SPM has asked this host to reread the metadata.</summary>
+    public int ViewRequests { get; private set; }
+
+    public Task<DeviceViewReply> ViewAsync(DeviceViewRequest request)
+    {
+        ViewRequests++;
+        return Node?.Volumes.Reading.AnswerAsync(request, null, CancellationToken.None) ?? throw Refusal.Unavailable($"host {Id} is starting");
+    }
+
     public bool Serves(string volume) => IsUp && Activator?.Find(Guid.Parse(volume)) is not null;
 
     public bool IsMetadata(long offset) => world.Metadata.IsMetadata(offset);
@@ -332,6 +341,8 @@ internal sealed class PoolHost
             new PoolCounters(), Log)
         {
             Power = new SimFence(world, this, clock),
+            AskHost = (url, request) => world.Network.AskAsync(
+                this, life, clock, url, peer => peer.ViewAsync(request), CancellationToken.None),
             Claims = Claims = world.Options.IsQuick ? new DiskClaims(fences.TryAsync) : DiskClaims.WithoutFencing,
         };
         var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)

@@ -24,6 +24,9 @@ internal sealed record PoolOptions(
     /// <summary>R57: a revert or a late write (<see cref="RevertScenario"/>) takes the place of the random faults.</summary>
     public bool HasReverts { get; init; }
 
+    /// <summary>R40: a fenced host that returns (<see cref="WrongFenceScenario"/>) takes the place of the random faults.</summary>
+    public bool HasWrongFences { get; init; }
+
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? EarlierRelease { get; init; }
 

@@ -11,7 +11,10 @@ internal sealed class PoolRun
     /// <param name="quick">Quick takeover and fencing, in a short and dense world where the SPM stalls again and again.</param>
     /// <param name="uploads">One scripted upload and its fault, instead of random faults.</param>
     /// <param name="reverts">One scripted revert or late write, instead of random faults.</param>
-    public PoolRun(ulong seed, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false)
+    /// <param name="wrongFences">One scripted return of a fenced host, instead of random faults.</param>
+    public PoolRun(
+        ulong seed, int hosts = 3, bool cuts = false, bool quick = false, bool uploads = false, bool reverts = false,
+        bool wrongFences = false)
     {
         faulty = TimeSpan.FromMinutes(quick ? 1.5 : cuts ? 5 : 29);
         // No regression seed is 6 modulo 8, so the race changes none of their histories.
@@ -26,7 +29,7 @@ internal sealed class PoolRun
         // Half an hour is 1,800 T or 180 T: with production's T the same hour costs a tenth, and faults are measured in T.
         var t = (seed / 8 % 64) switch
         {
-            var mix when quick => mix % 4 == 0 ? 10 : 3,
+            var mix when quick || wrongFences => mix % 4 == 0 ? 10 : 3,
             0 => 1,
             1 => 2,
             2 or 3 => 5,
@@ -41,6 +44,7 @@ internal sealed class PoolRun
             HasHeartbeats = cuts,
             HasUploads = uploads,
             HasReverts = reverts,
+            HasWrongFences = wrongFences,
         };
         World = new PoolWorld(options, seed);
         faults = new PoolFaults(World, weakness);
@@ -55,6 +59,13 @@ internal sealed class PoolRun
         {
             faults.Heal();
             new RevertScenario(World, RevertScenario.FaultOf(World.Seed)).Run();
+            return;
+        }
+
+        if (World.Options.HasWrongFences)
+        {
+            faults.Heal();
+            new WrongFenceScenario(World, WrongFenceScenario.FaultOf(World.Seed)).Run();
             return;
         }
 

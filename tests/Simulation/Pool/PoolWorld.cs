@@ -102,6 +102,9 @@ internal sealed class PoolWorld : SimWorld
 
     public TimeSpan AgentAnswersAfter { get; set; }
 
+    /// <summary>Set by a scenario: called when an agent's action "off" ends.</summary>
+    public Action? AfterAgentOff { get; set; }
+
     public List<string> AgentActions { get; } = [];
 
     public StrayIo Stray { get; }
@@ -131,7 +134,7 @@ internal sealed class PoolWorld : SimWorld
     protected override string Replay =>
         $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
         + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")}"
-        + $"{(Options.HasReverts ? " --reverts" : "")} --trace";
+        + $"{(Options.HasReverts ? " --reverts" : "")}{(Options.HasWrongFences ? " --wrong-fences" : "")} --trace";
 
     /// <summary>A rate of things that happen once in so long in a world with T = 1 s: slower where T is longer, but not as much.</summary>
     public int Pace(int once) => once * (5 + (2 * Options.IoTimeoutSeconds)) / 7;

@@ -5,10 +5,12 @@ using OvirtSpm.Storage.Block.Spm;
 
 namespace OvirtSpm.Simulation.Pool;
 
-internal enum AgentBehavior { Fails, Lies, Works, LeavesOff, Unreachable }
+internal enum AgentBehavior { Fails, Lies, Works, LeavesOff, Unreachable, CallsOff }
 
 /// <summary>One host's fence agent, which takes its time, sometimes fails, and sometimes reports what it did not do.</summary>
-/// <remarks>C12: it is never asked to power off a machine that answers, or without a request that needs a disk.</remarks>
+/// <remarks>
+/// C12: it is never asked to power off a machine that answers, or without a request that needs a disk, or to power on one that was off.
+/// </remarks>
 internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clock) : IHostFence
 {
     private readonly HashSet<int> answering = [], liedAbout = [], poweredOff = [];
@@ -22,9 +24,9 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
             await Pause.ForAsync(world.AgentAnswersAfter, clock, CancellationToken.None);
         }
 
-        var isOff = world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState;
+        var isOff = world.Agent == AgentBehavior.CallsOff || (world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState);
         return world.Agent == AgentBehavior.Unreachable ? throw Refusal.Unavailable("the controller does not answer.")
-            : new HostSwitch(isOff, () => FenceAsync(host), () => UnfenceAsync(host));
+            : new HostSwitch(isOff, () => FenceAsync(host, isOff), () => UnfenceAsync(host, isOff));
     }
 
     public Task<HostSign> ProbeAsync(HostRecord host)
@@ -39,7 +41,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         return Task.FromResult(sign);
     }
 
-    private async Task FenceAsync(HostRecord host)
+    private async Task FenceAsync(HostRecord host, bool wasOff)
     {
         if (answering.Contains(host.Host))
         {
@@ -58,6 +60,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
             await Pause.ForAsync(TimeSpan.FromSeconds(60), clock, CancellationToken.None);
         }
 
+        world.AfterAgentOff?.Invoke();
         switch (world.Agent ?? (AgentBehavior)Math.Min(2, world.Choice.Pick(6, "the agent's behavior")))
         {
             case AgentBehavior.Fails:
@@ -65,21 +68,44 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
             case AgentBehavior.Lies:
                 liedAbout.Add(host.Host);
                 return;
+            case AgentBehavior.CallsOff:
+                return;
         }
 
         world.Stats.Fencings++;
-        poweredOff.Add(host.Host);
         world.Hosts[host.Host - 1].Reset();
+        if (wasOff)
+        {
+            // An operator switches it on, so that its next boot meets the tag.
+            Boot(host);
+        }
+        else
+        {
+            poweredOff.Add(host.Host);
+        }
     }
 
-    private Task UnfenceAsync(HostRecord host)
+    private Task UnfenceAsync(HostRecord host, bool wasOff)
     {
-        world.AgentActions.Add("on");
-        if (poweredOff.Remove(host.Host) && world.Agent != AgentBehavior.LeavesOff)
+        if (wasOff)
         {
-            world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
+            world.Fail($"C12, R39: host {owner.Id} powers host {host.Host} on, which it has found off");
+        }
+
+        world.AgentActions.Add("on");
+        if (poweredOff.Remove(host.Host))
+        {
+            Boot(host);
         }
 
         return Task.CompletedTask;
+    }
+
+    private void Boot(HostRecord host)
+    {
+        if (world.Agent != AgentBehavior.LeavesOff)
+        {
+            world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
+        }
     }
 }

@@ -6,6 +6,8 @@ namespace OvirtSpm.Simulation.Pool;
 /// <summary>Messages between hosts: late, lost, twice, one way only, or held back and released in any order.</summary>
 internal sealed class SimNetwork(PoolWorld world)
 {
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
     private readonly List<Action> clogged = [];
 
     /// <summary>One message in so many is lost; 0 means none is.</summary>
@@ -77,44 +79,36 @@ internal sealed class SimNetwork(PoolWorld world)
         !Cuts.Contains((from, to)) && !Torn.Contains((from, to)) && (LoseOneIn == 0 || world.Choice.Pick(LoseOneIn, "lost heartbeat") > 0);
 
     /// <summary>What one life of one host sees of it.</summary>
-    public IClusterTransport From(PoolHost host, SimProcess life, TimeProvider clock) => new Transport(this, world, host, life, clock);
+    public IClusterTransport From(PoolHost host, SimProcess life, TimeProvider clock) => new Transport(this, host, life, clock);
 
-    private sealed class Transport(SimNetwork network, PoolWorld world, PoolHost host, SimProcess life, TimeProvider clock) : IClusterTransport
+    /// <summary>A request from one life of a host to the host at a URL, which answers it with <paramref name="serve"/>.</summary>
+    /// <remarks>Hundreds are refused in every world: one exception for each, not one for every frame it passes.</remarks>
+    public Task<T> AskAsync<T>(
+        PoolHost host, SimProcess life, TimeProvider clock, string url, Func<PoolHost, Task<T>> serve, CancellationToken stop)
     {
-        private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
-
-        /// <remarks>Hundreds are refused in every world: one exception for each, not one for every frame it passes.</remarks>
-        public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop)
+        var answer = new TaskCompletionSource<T>();
+        var patience = clock.CreateTimer(
+            _ => answer.TrySetException(Refusal.Unavailable($"no answer from {url}")), null, Patience, Timeout.InfiniteTimeSpan);
+        var stopping = stop.UnsafeRegister(_ => answer.TrySetCanceled(stop), null);
+        if (world.Hosts.FirstOrDefault(h => h.Url == url) is { } peer)
         {
-            var answer = new TaskCompletionSource<ExtendVolumeReply>();
-            var patience = clock.CreateTimer(_ => answer.TrySetException(Refusal.Unavailable($"no answer from {url}")), null, Patience, Timeout.InfiniteTimeSpan);
-            var stopping = stop.UnsafeRegister(_ => answer.TrySetCanceled(stop), null);
-            if (world.Hosts.FirstOrDefault(h => h.Url == url) is { } peer)
-            {
-                network.Send(host.Id, peer.Id, () => peer.Post(() => Serve(peer, request, answer)));
-            }
-
-            answer.Task.ContinueWith(
-                _ =>
-                {
-                    patience.Dispose();
-                    stopping.Dispose();
-                },
-                CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            return answer.Task;
+            Send(host.Id, peer.Id, () => peer.Post(() => Serve(peer)));
         }
 
-        private async void Serve(PoolHost peer, ExtendVolumeRequest request, TaskCompletionSource<ExtendVolumeReply> answer)
-        {
-            if (peer.Pool is not { } verbs)
+        answer.Task.ContinueWith(
+            _ =>
             {
-                Reply(() => answer.TrySetException(Refusal.NotLeader($"host {peer.Id} is not the SPM")));
-                return;
-            }
+                patience.Dispose();
+                stopping.Dispose();
+            },
+            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+        return answer.Task;
 
+        async void Serve(PoolHost peer)
+        {
             try
             {
-                var reply = await verbs.AskAsync(request);
+                var reply = await serve(peer);
                 Reply(() => answer.TrySetResult(reply));
             }
             catch (Exception failed) when (failed is Refusal or IOException)
@@ -122,7 +116,13 @@ internal sealed class SimNetwork(PoolWorld world)
                 Reply(() => answer.TrySetException(failed as Refusal ?? Refusal.Unavailable(failed.Message)));
             }
 
-            void Reply(Action arrive) => network.Send(peer.Id, host.Id, () => life.Post(arrive));
+            void Reply(Action arrive) => Send(peer.Id, host.Id, () => life.Post(arrive));
         }
+    }
+
+    private sealed class Transport(SimNetwork network, PoolHost host, SimProcess life, TimeProvider clock) : IClusterTransport
+    {
+        public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) => network.AskAsync(
+            host, life, clock, url, peer => peer.Pool?.AskAsync(request) ?? throw Refusal.NotLeader($"host {peer.Id} is not the SPM"), stop);
     }
 }

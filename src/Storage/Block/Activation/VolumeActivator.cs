@@ -28,7 +28,7 @@ sealed class VolumeActivator
         Relocation = new RelocationFollower(domain, maps, active, clock);
         Shortening = new TableShortening(domain, active);
         Modes = new AccessModes(domain, membership, maps, active, leases, Relocation, clock);
-        Shutdown = new VolumeShutdown(domain, membership, maps, active, deactivator, log);
+        Shutdown = new VolumeShutdown(domain, membership, maps, active, exporter, deactivator, log);
     }
 
     public VolumeExporter Exporter { get; }

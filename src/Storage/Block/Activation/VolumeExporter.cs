@@ -52,7 +52,7 @@ sealed class VolumeExporter(
         DataRoute route = DataRoute.Default)
     {
         var group = view.Group;
-        maps.RefuseFenced(group);
+        maps.RefuseFenced();
         var isManaged = route == DataRoute.Managed && volume.Slot?.Role != VolumeRole.Shared;
         var mayBecomeWritable = isManaged
             || volume.Slot?.Role != VolumeRole.Shared && !ImageChain.ChildrenOf(volume.Uuid, view.Volumes).IsEmpty;

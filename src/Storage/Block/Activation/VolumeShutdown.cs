@@ -2,9 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Stops serving volumes that guests may still use: when the node stops, this host was declared dead, or after a revert.</summary>
+/// <summary>Stops serving volumes that guests may still use: when the node stops, or after a confirmed death, a fence or a revert.</summary>
 sealed class VolumeShutdown(
-    PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeDeactivator deactivator, ILogger log)
+    PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter,
+    VolumeDeactivator deactivator, ILogger log)
 {
     /// <summary>Closes the sockets when the node stops, so that guests wait to reconnect. The entries on the LUN stay (R11).</summary>
     public async Task CloseAsync()
@@ -52,9 +53,7 @@ sealed class VolumeShutdown(
         }
     }
 
-    /// <summary>
-    /// R11: stops serving the volumes that are no longer marked active here, because this host was confirmed dead or fenced.
-    /// </summary>
+    /// <summary>R11: stops serving the volumes that are no longer marked active here, because this host was confirmed dead.</summary>
     /// <remarks>
     /// Their extents may have been reallocated, or have another writer. Needs no host id, which may have been reassigned, too.
     /// </remarks>
@@ -71,8 +70,6 @@ sealed class VolumeShutdown(
         {
             // Read outside the lock, so that the node can stop even if its storage hangs.
             own = await maps.ReadOwnAsync();
-            await domain.ReadMetadataAsync();
-            own = maps.IsFenced(domain.Latest) ? own.Without(membership.Identity.BootId) : own;
         }
         catch (IOException failed)
         {
@@ -85,8 +82,32 @@ sealed class VolumeShutdown(
         try
         {
             // Volumes activated after the map was read are not in it, so consider only those that were already served.
-            return await DropAsync([.. served.Where(there => ReferenceEquals(active.Find(there.Volume)?.Export, there.Export)
-                && !own.IsOwn(there.Slot, membership.Identity.MapOwner))]);
+            var unmarked = served.Where(there => ReferenceEquals(active.Find(there.Volume)?.Export, there.Export)
+                && !own.IsOwn(there.Slot, membership.Identity.MapOwner));
+            return await DropAsync([.. unmarked], "is no longer marked active here, because this host was confirmed dead");
+        }
+        finally
+        {
+            active.Changing.Release();
+        }
+    }
+
+    /// <summary>R40: ends all I/O of this boot's guests, also through the maps that an earlier process has left in the kernel.</summary>
+    /// <returns>False if the call must be repeated, because a write is still in flight.</returns>
+    /// <exception cref="IOException">The kernel's maps could not be changed.</exception>
+    public async Task<bool> DropFencedAsync()
+    {
+        const string Why = "may have another writer, because this host was fenced";
+        // A change that holds the lock may wait for the storage or a guest, so the writes are stopped first.
+        var stopping = CutOff([.. active.All], Why);
+        await active.Changing.WaitAsync();
+        try
+        {
+            await stopping;
+            var isDone = await DropAsync([.. active.All], Why);
+            // Without a layout to compare it with, every open map is cut off.
+            exporter.Mapped?.Sweep(domain.Latest, isCovered: lv => active.All.Any(there => $"{there.Volume}" == lv.Name), _ => null);
+            return isDone;
         }
         finally
         {
@@ -108,19 +129,23 @@ sealed class VolumeShutdown(
         }
     }
 
-    async Task<bool> DropAsync(
-        List<ActiveVolume> unmarked, string why = "is no longer marked active here, because this host was confirmed dead or fenced")
+    /// <summary>Cuts off every export without awaiting any: until then, each could write to reallocated extents.</summary>
+    /// <remarks>The guests get an error at once instead of waiting to reconnect.</remarks>
+    Task<DeactivateOutcome[]> CutOff(List<ActiveVolume> volumes, string why)
     {
-        foreach (var there in unmarked.Where(there => !there.Export.IsClosed))
+        foreach (var there in volumes.Where(there => !there.Export.IsClosed))
         {
             log.Error($"volume {there.Volume} {why}; it is no longer served");
         }
-        // Cut off every export before awaiting anything: until then, each could write to reallocated extents. The guests get an error at
-        // once instead of waiting to reconnect.
-        var closing = unmarked.Select(there => there.Export.CutOffAsync(VolumeDeactivator.DrainTimeout)).ToList();
+        return Task.WhenAll(volumes.Select(there => there.Export.CutOffAsync(VolumeDeactivator.DrainTimeout)));
+    }
+
+    async Task<bool> DropAsync(List<ActiveVolume> unmarked, string why)
+    {
+        var closing = CutOff(unmarked, why);
         await Task.WhenAll(unmarked.Select(there => there.Served.DisposeAsync().AsTask()));
         var done = true;
-        foreach (var (there, returned) in unmarked.Zip(await Task.WhenAll(closing)))
+        foreach (var (there, returned) in unmarked.Zip(await closing))
         {
             if (returned is DeactivateOutcome.StillWriting still)
             {

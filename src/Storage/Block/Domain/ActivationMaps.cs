@@ -105,19 +105,22 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         }
     }
 
-    /// <summary>R40: whether the metadata records this boot as fenced, in which case other hosts disregard its entries.</summary>
-    public bool IsFenced(VolumeGroup group) => group.Tags.Contains(new FencedBoot(hostId, self.BootId).Tag);
+    /// <summary>R40: completes when a read of the metadata shows this boot as fenced. Other hosts then disregard its entries.</summary>
+    public Task Fenced { get; } = domain.Seen.Fences.WhenSeen(new FencedBoot(hostId, self.BootId));
 
-    /// <summary>Like <see cref="IsFenced"/>, but rereads the metadata from the LUN first.</summary>
-    public async Task<bool> IsFencedAsync() => IsFenced((await domain.ReadMetadataAsync()).Group ?? domain.Latest);
+    /// <summary>Rereads the metadata from the LUN, and tells whether this boot was fenced.</summary>
+    public async Task<bool> IsFencedAsync()
+    {
+        await domain.ReadMetadataAsync();
+        return Fenced.IsCompleted;
+    }
 
     /// <exception cref="Refusal">The metadata records this boot as fenced (R40).</exception>
-    public void RefuseFenced(VolumeGroup group)
+    public void RefuseFenced()
     {
-        if (IsFenced(group))
+        if (Fenced.IsCompleted)
         {
-            throw Refusal.Conflict("this host was fenced although it has kept running, so it cannot use volumes. "
-                + "Correct its fence agent on the other hosts, and reboot it.");
+            throw Refusal.Conflict($"{FencedHost.Explain("this host")}.");
         }
     }
 
@@ -189,7 +192,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     {
         if (mode != ActivationMode.Inactive)
         {
-            RefuseFenced(domain.Latest);
+            RefuseFenced();
         }
         var own = await ReadOwnAsync();
         switch (own.Set(slot, mode, self, generation))

@@ -9,6 +9,8 @@ sealed class SeenMetadata(VolumeGroup first)
     MetadataVersion journaled = first.HasTripwire ? first.Version : default;
     ulong wholeEpoch;
 
+    public SeenFences Fences { get; } = new(first);
+
     /// <summary>R5: metadata older than this version is rejected.</summary>
     public MetadataVersion Newest
     {
@@ -58,6 +60,7 @@ sealed class SeenMetadata(VolumeGroup first)
     public void Observe(VolumeGroup group)
     {
         NoteJournaled(group);
+        Fences.Observe(group);
         lock (gate)
         {
             newest = group.Version > newest ? group.Version : newest;

@@ -40,6 +40,10 @@ sealed class SharedMetadataRead(ILun lun, SeenMetadata seen, RevertCheck? revert
         }
         var expected = seen.Journaled;
         var read = await MetadataReader.ReadAsync([lun.Metadata], seen.Newest, othersElsewhere: true, verifiesAll: false, last?.Group);
+        if (read.Group is { } group)
+        {
+            seen.Fences.Observe(group);
+        }
         if (reverts is not null)
         {
             await reverts.ExamineAsync(read, expected);

@@ -26,10 +26,13 @@ sealed class DelegatedLun(PoolDomain domain, ActivationMaps maps, Func<ulong> ge
             throw Refusal.Conflict("this host does not see all of the domain's devices at their full size.");
         }
         var disk = await imager.Transfer.OpenAsync(
-            target with { Segments = SegmentsOf(group, target) }, GrowAsync, mayWrite, CancellationToken.None);
+            target with { Segments = SegmentsOf(group, target) }, GrowAsync, MayWrite, CancellationToken.None);
         var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
             ?? throw Refusal.Conflict($"slot {slot} is in use on this host.");
         return new HeldVolume(disk, hold.DisposeAsync);
+
+        // R40: the entry of a fenced boot no longer keeps the extents from being freed.
+        bool MayWrite() => !maps.Fenced.IsCompleted && mayWrite();
 
         async Task<IReadOnlyList<SegmentReply>> GrowAsync(long bytes)
         {

@@ -58,8 +58,12 @@ sealed class VolumeGroupHost(
 
     public IReadOnlyList<ActiveVolumeReply> Active => [.. activator.Active.Select(Describe)];
 
+    /// <remarks>R40: a fenced boot can hold no volume, and the other hosts would take its term for ended.</remarks>
+    public string? WhyUnfit => maps.Fenced.IsCompleted ? "this host was fenced, and has not been rebooted since" : null;
+
     public IEnumerable<WarningReply> Warnings =>
     [
+        .. FenceWarnings,
         .. domain.Devices.Missing().Select(device => new WarningReply(
             WarningReply.Bad, $"{device} of the domain is not visible to this host: volumes stored on it cannot be used here, "
                 + "and no space is allocated on it")),
@@ -77,6 +81,8 @@ sealed class VolumeGroupHost(
         .. activator.Exporter.Mapped?.Warnings ?? [],
         .. TrimWarnings,
     ];
+
+    IEnumerable<WarningReply> FenceWarnings => maps.Fenced.IsCompleted ? [FencedHost.Warning("this host")] : [];
 
     IEnumerable<WarningReply> TrimWarnings =>
         activator.Exporter.Mapped is { DropsTrims: true } && SpaceTags.Parse(domain.Latest.Tags).Discards
@@ -115,6 +121,8 @@ sealed class VolumeGroupHost(
     }
 
     public Task<bool> DropUnmarkedAsync() => activator.Shutdown.DropUnmarkedAsync();
+
+    public Task WatchForFenceAsync(CancellationToken stop) => new FencedBootWatch(membership, maps, activator, clock, log).RunAsync(stop);
 
     public async Task<IReadOnlyList<string>> AdoptAsync(ulong generation) => await maps.AdoptAsync(generation);
 

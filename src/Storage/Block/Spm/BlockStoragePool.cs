@@ -28,6 +28,7 @@ sealed class BlockStoragePool : LeadingPool
     readonly VolumeGroupWork work;
     readonly DiskRemoval disks;
     readonly HostFencing fencing;
+    readonly FencedRenewals fencedRenewals;
     readonly ILogger log;
     readonly TimeProvider clock;
     readonly SemaphoreSlim changingDevices = new(1);
@@ -65,6 +66,7 @@ sealed class BlockStoragePool : LeadingPool
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
         fencing = new HostFencing(term, membership, power, counters, clock);
+        fencedRenewals = new FencedRenewals(term, membership, askForView);
         var voided = new VoidEntries(term, membership);
         var hosts = new HostRemoval(membership, term.Fence, voided.HasOthersAsync) { ClearEntries = voided.ClearAsync };
         var scratch = new ScratchExtents(term, maps, () => membership.Generation, removal, choice, clock, membership.Identity.Name);
@@ -100,8 +102,11 @@ sealed class BlockStoragePool : LeadingPool
         .. VolumeWarnings.Ranked(VolumeWarnings.Of(view.Volumes, SlotGeometry.MaximumVolumes)),
         .. VolumeWarnings.Ranked(Fragmentation.Warnings(view)),
         .. VolumeWarnings.Ranked(fencing.Warnings, ProblemCode.FencingFailed),
+        .. fencedRenewals.Warnings,
         .. VolumeWarnings.Ranked(BlockedOperations, ProblemCode.TaskStuck),
     ];
+
+    public override Task TendAsync() => fencedRenewals.CheckAsync();
 
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
