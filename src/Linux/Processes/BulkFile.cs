@@ -2,14 +2,14 @@ using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux.Processes;
 
-/// <summary>A new file for a disk image. Its data is written back at once, and does not stay in the host's page cache.</summary>
+/// <summary>A new, private file for a disk image. Its data is written back at once, and does not stay in the host's page cache.</summary>
 /// <remarks>
 /// Otherwise the storage would be idle during the copy, and the final flush would have to write everything. The file is not locked,
 /// because SMB would enforce the lock against its second descriptor.
 /// </remarks>
-sealed class BulkFile(string path, UnixFileMode? mode = null) : FileStream(path, new FileStreamOptions
+sealed class BulkFile(string path) : FileStream(path, new FileStreamOptions
 {
-    Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0, UnixCreateMode = mode,
+    Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0, UnixCreateMode = PrivateFile.Mode,
 })
 {
     const int WindowBytes = 8 << 20, O_WRONLY = 1;

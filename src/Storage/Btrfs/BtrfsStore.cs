@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Btrfs;
 
@@ -106,7 +107,8 @@ sealed class BtrfsStore : ILocalStore
         }
         // Disable copy-on-write: it fragments the disk, and its checksums break if a guest changes a buffer during a write.
         BtrfsCalls.WriteInPlace(draft);
-        using var disk = File.OpenHandle($"{draft}/{BtrfsPlaces.DiskFile}", FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite);
+        using var created = PrivateFile.CreateNew($"{draft}/{BtrfsPlaces.DiskFile}");
+        var disk = created.SafeFileHandle;
         File.SetUnixFileMode(disk, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
         RandomAccess.SetLength(disk, wanted.SizeBytes);
         if (wanted.IsWhole)

@@ -24,7 +24,7 @@ sealed record BackupWriter(bool Compresses = false, long BytesPerSecond = 0)
     {
         var (read, due, started) = (0L, TimeSpan.Zero, TimeProvider.System.GetTimestamp());
         byte[]? hash;
-        await using (var file = new BulkFile(path, PrivateFile.Mode))
+        await using (var file = new BulkFile(path))
         {
             var image = new Qcow2Writer(file, disk.SizeBytes) { IsIncrement = disk.IsIncrement, UsesZstd = Compresses };
             var copy = new DifferenceImage(image, disk.Runs)

@@ -3,7 +3,7 @@ using OvirtSpm.Qemu;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>The output file of an export, which gets its final name only when it is complete.</summary>
+/// <summary>The output file of an export, which gets its final name only when it is complete. Its mode is 600.</summary>
 sealed class ExportTarget : IDisposable
 {
     public const string TemporaryName = "disk";
@@ -56,6 +56,8 @@ sealed class ExportTarget : IDisposable
     /// <returns>The file's final path.</returns>
     public string Publish()
     {
+        // Until now, the directory has kept the file private. qemu-img leaves the mode to the umask.
+        FileReplacement.TrySetMode(Path, PrivateFile.Mode);
         try
         {
             FileReplacement.Publish(Path, target, replace);

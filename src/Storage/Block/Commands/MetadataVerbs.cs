@@ -47,7 +47,7 @@ static class MetadataVerbs
             var text = read.Copies.First(copy => copy.State is CopyState.Current).Text;
             if (parsed.GetValue(output) is { } path)
             {
-                await using var file = new FileStream(path, FileMode.CreateNew);
+                await using var file = PrivateFile.CreateNew(path);
                 await file.WriteAsync(text, stop);
                 FileFlush.ToStorage(file);
             }

@@ -79,7 +79,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     public Task CreateFileAsync(string path, long sizeBytes, bool isWhole = false) =>
         ChangeAsync(path, $"{At(path)} cannot be created", () =>
     {
-        using var file = System.IO.File.OpenHandle(At(path), FileMode.CreateNew, FileAccess.ReadWrite, FileShare.ReadWrite | FileShare.Delete);
+        using var created = PrivateFile.CreateNew(At(path));
+        var file = created.SafeFileHandle;
         RandomAccess.SetLength(file, sizeBytes);
         if (isWhole && sizeBytes > 0 && Libc.fallocate((int)file.DangerousGetHandle(), 0, 0, sizeBytes) != 0 && Marshal.GetLastPInvokeError() is var errno)
         {
