@@ -1,5 +1,10 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Qcow2;
+using OvirtSpm.Leases.OnDisk;
+using OvirtSpm.Linux;
+using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Offline;
@@ -12,24 +17,45 @@ public sealed class OfflineTrimTests
 {
     const long Extent = 128 << 20;
 
-    [Fact]
-    public async Task A_full_array_gets_the_space_of_a_deleted_disk_without_a_write_and_keeps_the_other_disks()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    [InlineData(int.MaxValue)]
+    public async Task The_trim_holds_the_lease_once_the_array_accepts_writes_and_keeps_the_other_disks(int stepsWhileFull)
     {
         var (lun, deleted, kept) = await PoolAsync();
-        List<string> lanes = [];
-        lun.BeforeWrite = (lane, offset) =>
+        var domain = await PoolDomain.OpenAsync(lun.OpenAgain());
+        List<bool> held = [];
+        lun.BeforeWrite = async (lane, offset) =>
         {
             Assert.False(offset >= kept && offset < kept + Extent, "a volume's extent was discarded");
-            lanes.Add(lane);
-            return Task.CompletedTask;
+            if (lane == "data")
+            {
+                held.Add(await IsLeaseHeldAsync(domain));
+            }
+            else if (held.Count < stepsWhileFull)
+            {
+                throw new IOException($"the write failed: {Errno.Text(Errno.ENOSPC)}.", Errno.ENOSPC);
+            }
         };
         var freeBytes = (await lun.ReadGroupAsync()).Group!.FreeExtents * Extent;
 
         var trimmed = await TrimAsync(lun);
 
         Assert.Equal(freeBytes, trimmed.Bytes);
-        Assert.Equal(["data"], lanes.Distinct());
+        Assert.Equal(held.Select((_, step) => step >= stepsWhileFull), held);
         Assert.Equal([0, 7], [lun.Peek(deleted, 1)[0], lun.Peek(kept, 1)[0]]);
+        Assert.False(await IsLeaseHeldAsync(domain));
+    }
+
+    [Fact]
+    public async Task Nothing_is_discarded_if_the_writes_of_the_lease_fail_for_another_reason()
+    {
+        var (lun, deleted, _) = await PoolAsync();
+        lun.BeforeWrite = (lane, _) => lane == "data" ? Task.CompletedTask : throw new IOException("the path is down");
+
+        Assert.Contains("the path is down", (await Assert.ThrowsAsync<Refusal>(() => TrimAsync(lun))).Message);
+        Assert.Equal(7, lun.Peek(deleted, 1)[0]);
     }
 
     [Fact]
@@ -47,7 +73,8 @@ public sealed class OfflineTrimTests
     {
         var (lun, _, _) = await PoolAsync();
         var steps = 0;
-        lun.BeforeWrite = (_, _) => ++steps == 1 ? new ManualClock().JoinAsync(lun.OpenAgain(), 2, "other") : Task.CompletedTask;
+        lun.BeforeWrite = (lane, _) =>
+            lane == "data" && ++steps == 1 ? new ManualClock().JoinAsync(lun.OpenAgain(), 2, "other") : Task.CompletedTask;
 
         Assert.Contains("joined the pool", (await Assert.ThrowsAsync<Refusal>(() => TrimAsync(lun))).Message);
         Assert.Equal(1, steps);
@@ -77,8 +104,23 @@ public sealed class OfflineTrimTests
         Assert.Equal(expected, lun.Peek(start + Extent / 2, 1)[0]);
     }
 
-    static Task<TrimReply> TrimAsync(MemoryLun lun) =>
-        OfflineTrim.RunAsync(lun, TimeProvider.System, wait: false, new Progress<double>(), default);
+    static Task<TrimReply> TrimAsync(MemoryLun lun)
+    {
+        var (machine, boot) = (Guid.NewGuid(), Guid.NewGuid());
+        var ports = new OfflinePorts(
+            TimeProvider.System, TimeProvider.System, new TestChoice(4713),
+            id => new HostIdentity(id, OfflineHostIds.Name(id), "offline", machine, boot, "", "test"),
+            _ => throw new InvalidOperationException("a trim creates no image"), _ => { });
+        return OfflineTrim.RunAsync(() => lun, ports, wait: false, new Progress<double>(), default);
+    }
+
+    static async Task<bool> IsLeaseHeldAsync(IControlArea domain)
+    {
+        var sector = new byte[domain.SectorSize];
+        await domain.Leases.ReadAsync(domain.SpmLeaseOffset, sector);
+        Assert.Equal(RecordError.None, LeaderRecord.TryParse(LeaderKind.Resource, sector, out var leader));
+        return leader!.Timestamp != 0;
+    }
 
     /// <returns>The offsets of a deleted and a remaining volume, which both still have data.</returns>
     static async Task<(MemoryLun Lun, long Deleted, long Kept)> PoolAsync()

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Node.Kinds;
-using OvirtSpm.Node.Startup;
+using OvirtSpm.Node.Offline;
 using OvirtSpm.Storage.Block.Kernel;
 using OvirtSpm.Storage.Block.Offline;
 using OvirtSpm.Terminal;
@@ -31,8 +31,9 @@ static class TrimVerb
                     return await TrimAsync(node, progress, stop);
                 }
                 DomainAddress.RefuseDirectory(path, "has no free space of its own: run fstrim on its file system");
-                using var opened = LunAccess.OpenLun(path, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices));
-                return await OfflineTrim.RunAsync(opened, ThisHost.BootClock, parsed.GetValue(wait), progress, stop);
+                return await OfflineTrim.RunAsync(
+                    () => LunAccess.OpenLun(path, readOnly: false, parsed.GetValue(sectorSize), devices: parsed.GetValue(devices)),
+                    CommandPorts.Offline(), parsed.GetValue(wait), progress, stop);
             });
             if (all.NotDiscarded is [_, ..] unsupported)
             {
