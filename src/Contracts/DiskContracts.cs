@@ -52,6 +52,9 @@ public abstract record DiskRequest
 
     /// <summary>R24: the request id, which must stay the same on every retry; optional.</summary>
     public string? Request { get; init; }
+
+    /// <summary>A gateway has chosen the domain, because the caller named none.</summary>
+    internal bool IsDomainImplied { get; init; }
 }
 
 /// <summary>Creates a disk under a name that no other disk of the domain has.</summary>

@@ -58,8 +58,11 @@ static class DiskRoutes
         foreach (var route in changes)
         {
             app.MapMethods($"/v1{route.Path}", [route.Method.Method], route.Least, route.What, route.Bind, async (http, request) =>
-                await Disks().RunAsync(Who(http), (DiskRequest)request!, waits: !TaskRoutes.IsAsync(http)) is var task && task.HasEnded
-                    ? Results.Ok(task) : Results.Accepted($"/v1/disk-tasks/{task.Task}", task));
+            {
+                var asked = (DiskRequest)request! with { IsDomainImplied = http.Headers.ContainsKey(DomainPath.ImpliedHeader) };
+                var task = await Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http));
+                return task.HasEnded ? Results.Ok(task) : Results.Accepted($"/v1/disk-tasks/{task.Task}", task);
+            });
         }
     }
 

@@ -9,6 +9,9 @@ static class DomainPath
 {
     public const string Prefix = "/v1/domains/";
 
+    /// <summary>Marks a request that a gateway passes to the home domain because its path names no domain.</summary>
+    public const string ImpliedHeader = "Spm-Domain-Implied";
+
     /// <returns>The prefix with the domain's name; empty if the path has none.</returns>
     public static string Of(string path) => NameIn(path) is { Length: > 0 } name ? Prefix + name : "";
 

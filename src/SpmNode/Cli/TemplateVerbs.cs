@@ -93,7 +93,7 @@ static class TemplateVerbs
             var context = CommandContext.Create(parsed.GetValue(json), stop);
             var file = FileOf(typed);
             using var image = ImportOptions.Stage(context, parsed, file ?? typed, asked.Format, bytes);
-            await RefuseNameOfDiskAsync(parsed, asked);
+            await RefuseTakenNameAsync(parsed, asked);
             DiskCatalog.WarnOfSnapshotName(context, asked.Alias);
             // A custom http or https handler takes precedence over the built-in download, unless a checksum is given.
             var hasHandler = WebDownload.AddressOf(typed) is { } web && File.Exists($"/etc/spm/schemes/{web.Scheme}")
@@ -111,11 +111,6 @@ static class TemplateVerbs
                 : await new TemplateImport(context, place is null ? null : StorageKinds.Find(place), node)
                     .RunAsync(image, asked, bytes, stop);
             VolumeOutput.PrintResult("added template", created, parsed.GetValue(json));
-            // Warn only in shared domains, which alone have cow volumes. On local storage, an alias refers to the newest template.
-            if (created.Format == "cow")
-            {
-                VolumeOutput.WarnOfNamesakes(created);
-            }
         });
         return command.In(DomainScope.Home);
     }
@@ -147,8 +142,8 @@ static class TemplateVerbs
         VolumeOutput.PrintResult("added template", await pool.AskAsync(asked), parsed.GetValue(json));
     }
 
-    /// <summary>Templates may share an alias: on local storage, it then refers to the newest one.</summary>
-    static async Task RefuseNameOfDiskAsync(ParseResult parsed, AddTemplateRequest asked)
+    /// <summary>Only on local storage may templates share an alias, which then refers to the newest one.</summary>
+    static async Task RefuseTakenNameAsync(ParseResult parsed, AddTemplateRequest asked)
     {
         if (asked.Alias is not { } name)
         {
@@ -156,10 +151,11 @@ static class TemplateVerbs
         }
         var (place, node) = CommonOptions.Target(parsed, lun, url);
         await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
-        var disks = (await pool.AskAsync(new ListVolumesRequest())).Where(volume => volume.Role != "template");
-        DiskCatalog.RefuseTakenName(name, asked.Template, disks,
-            advice: "Choose another name. For a duplicate, use 'spm volume import' and then 'spm volume template' with the new UUID.");
-        await NamesOnHost.RefuseTakenAsync(name, asked.Template, isTemplate: true);
+        var hasVersions = LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
+        var rivals = (await pool.AskAsync(ListVolumesRequest.WithoutSizes)).Where(volume => !hasVersions || volume.Role != "template");
+        DiskCatalog.RefuseTakenName(name, asked.Template, rivals,
+            advice: "Choose another name. A script that may run again should give the template a fixed --uuid.");
+        await NamesOnHost.RefuseTakenAsync(name, asked.Template);
     }
 
     static IStoragePool Open((string? Lun, string? Url) target) => target.Lun is null ? TokenClient.OfUser(target.Url!)

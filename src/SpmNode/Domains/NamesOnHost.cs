@@ -9,8 +9,7 @@ static class NamesOnHost
     public static string? ChosenForUser => DomainRoute.Current is { IsNamed: false, All.Count: > 1 } route ? route.Chosen?.Name : null;
 
     /// <param name="volume">The volume that is to get the name; null if it does not exist yet.</param>
-    /// <param name="isTemplate">Templates may share a name.</param>
-    public static async Task RefuseTakenAsync(string name, string? volume = null, bool isTemplate = false)
+    public static async Task RefuseTakenAsync(string name, string? volume = null)
     {
         if (DomainRoute.Current is not { IsNamed: false, Chosen: { } chosen })
         {
@@ -19,8 +18,7 @@ static class NamesOnHost
         var advice = $"Choose another name, or add --domain {Shell.Word(chosen.Name)} to use it in both domains.";
         foreach (var (domain, volumes) in await DiskCatalog.OtherDomainsAsync(CommandContext.Create(), chosen.Url))
         {
-            var rivals = volumes.Where(other => !isTemplate || other.Role != "template");
-            DiskCatalog.RefuseTakenName(name, volume, rivals, $" in domain '{domain}'", advice);
+            DiskCatalog.RefuseTakenName(name, volume, volumes, $" in domain '{domain}'", advice);
         }
     }
 }

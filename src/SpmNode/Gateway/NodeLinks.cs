@@ -44,6 +44,10 @@ sealed class NodeLinks : IDisposable
         var hasBody = context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody == true;
         using var request = HttpRelay.RequestOf(
             context, At(isComplete ? target : $"/v1{target}"), CallerOf(context), hasBody ? new StreamContent(context.Request.Body) : null);
+        if (prefix is "")
+        {
+            request.Headers.Add(DomainPath.ImpliedHeader, "true");
+        }
         using var response = await SendAsync(domain, request, context.RequestAborted);
         Audit.Suppress(context);
         if (response.Headers.Location is { OriginalString: ['/', ..] path })

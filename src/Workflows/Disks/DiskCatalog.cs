@@ -72,10 +72,11 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
     public static void RefuseTakenName(
         string name, string? volume, IEnumerable<VolumeReply> volumes, string where = "", string advice = UniqueNames.Advice)
     {
-        if (volumes.Any(other => other is { State: not ("initializing" or "arriving") } && other.Alias == name
-            && !other.Volume.Equals(volume, StringComparison.OrdinalIgnoreCase)))
+        if (volumes.FirstOrDefault(other => other is { State: not ("initializing" or "arriving") } && other.Alias == name
+            && !other.Volume.Equals(volume, StringComparison.OrdinalIgnoreCase)) is { } owner)
         {
-            throw Refusal.Conflict($"a disk named '{name}' already exists{where}. {advice}").Because(UniqueNames.InUse);
+            var kind = owner.Role == "template" ? "template" : "disk";
+            throw Refusal.Conflict($"a {kind} named '{name}' already exists{where}. {advice}").Because(UniqueNames.InUse);
         }
     }
 

@@ -85,6 +85,21 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         return task with { Details = known with { Notes = [.. known.Notes, .. notes] } };
     }
 
+    /// <summary>As for a command without <c>--domain</c>, a new name must be free in all domains unless the caller names one.</summary>
+    async Task RefuseNamesakeAsync(WorkflowContext context, DiskRequest request)
+    {
+        var name = (request as CreateDiskRequest)?.Name ?? (request as CloneDiskRequest)?.Name;
+        if (name is null || !request.IsDomainImplied)
+        {
+            return;
+        }
+        foreach (var (domain, volumes) in await DiskCatalog.OtherDomainsAsync(context with { Domains = readDomains() }, self))
+        {
+            DiskCatalog.RefuseTakenName(name.Trim(), volume: null, volumes, $" in domain '{domain}'",
+                $"Choose another name, or begin the path with {DomainPath.Prefix}DOMAIN to use it in both domains.");
+        }
+    }
+
     bool IsOwn(string task) => TaskId.Parse(task) == new TaskId(TaskOwner.Sequence, HostId);
 
     static Task<NodeClient> AtAsync(NodeClient own, string task) => own.OnAsync(TaskId.Parse(task).Host?.ToString());
@@ -100,6 +115,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             {
                 await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
             }
+            await RefuseNamesakeAsync(context, request);
             return DiskRunner.SequenceOf(request) is { } kind
                 ? await BeginAsync(caller, own, kind, request)
                 : await new DiskSteps(context, own).BeginAsync(request);

@@ -5,8 +5,11 @@ sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string?
 {
     public async Task<VolumeReply> RunAsync(StagedImage image, AddTemplateRequest asked, long sizeBytes, CancellationToken stop)
     {
+        bool isUnique;
         await using (var reader = place?.OpenReader() ?? context.Connect(url!))
         {
+            // On local storage, the templates of one name are versions of an image, and the name refers to the newest.
+            isUnique = asked.Alias is not null && !LocalDomain.Is((await reader.AskAsync(new GetDomainRequest(), null, stop)).Kind);
             var volumes = await reader.AskAsync(new ListVolumesRequest(), null, stop);
             if (Guid.TryParse(asked.Template, out var uuid) && volumes.FirstOrDefault(one => one.Volume == $"{uuid}") is { } there)
             {
@@ -33,7 +36,7 @@ sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string?
             return await CompleteAsync(added, new FetchTemplateRequest(added.Volume), new ForgetTemplateRequest(added.Volume));
         }
         var request = new CreateVolumeRequest(
-            asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next());
+            asked.Template, null, sizeBytes, "cow", asked.Alias, Request: new RequestIds(0, Guid.NewGuid()).Next(), Unique: isUnique);
         var import = new ImageImport(context, place, url, wait: false);
         var imported = await import.RunAsync(image, request, stop);
         return await CompleteAsync(
@@ -55,7 +58,7 @@ sealed class TemplateImport(WorkflowContext context, DomainPlace? place, string?
     {
         try
         {
-            return await AskAsync(finish) with { Namesakes = created.Namesakes };
+            return await AskAsync(finish);
         }
         catch (Refusal failed)
         {

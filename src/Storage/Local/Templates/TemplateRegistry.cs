@@ -24,6 +24,10 @@ sealed class TemplateRegistry(ILocalStore store, ITemplateSources sources, Local
             return there.Notes.From == from ? there
                 : throw Refusal.Conflict($"volume {uuid} already exists and is not this template. Choose another uuid.");
         }
+        if (asked.Alias is { } name && (await store.ListAsync()).Any(other => other.Notes.Alias == name && !other.Notes.IsTemplate))
+        {
+            throw Refusal.Conflict($"a disk named '{name}' already exists. Choose another name.").Because(UniqueNames.InUse);
+        }
         await store.RegisterAsync(notes);
         return await RequireAsync(uuid);
     }
