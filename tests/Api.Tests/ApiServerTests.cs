@@ -36,10 +36,15 @@ public sealed class ApiServerTests : IAsyncLifetime
     public async Task A_node_that_does_not_lead_sends_what_changes_the_pool_to_the_leader_and_keeps_the_method()
     {
         node.Leader = () => "http://127.0.0.1:9/";
-        foreach (var (method, path) in ((HttpMethod, string)[])[(HttpMethod.Post, "/v1/volumes/x/extend?a=b"), (HttpMethod.Delete, "/v1/volumes/x"), (HttpMethod.Post, "/v1/volumes")])
+        (HttpMethod, string, string?)[] changes =
+        [
+            (HttpMethod.Post, "/v1/volumes/x/extend?_=b", """{"sizeBytes":1}"""), (HttpMethod.Delete, "/v1/volumes/x", null),
+            (HttpMethod.Post, "/v1/volumes", """{"volume":"v","virtualSizeBytes":1,"format":"cow","noZero":false}"""),
+        ];
+        foreach (var (method, path, body) in changes)
         {
             using var request = new HttpRequestMessage(method, path);
-            request.Content = method == HttpMethod.Delete ? null : new StringContent("{\"sizeBytes\":1,\"volume\":\"v\",\"virtualSizeBytes\":1,\"format\":\"cow\",\"noZero\":false}", Encoding.UTF8, "application/json");
+            request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/json");
             using var response = await http.SendAsync(request);
             Assert.Equal(HttpStatusCode.TemporaryRedirect, response.StatusCode);
             Assert.Equal("http://127.0.0.1:9" + path, response.Headers.Location!.ToString());

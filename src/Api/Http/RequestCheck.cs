@@ -10,7 +10,7 @@ namespace OvirtSpm.Api.Http;
 /// <param name="options">The options with which the handlers read their bodies.</param>
 sealed class RequestCheck(JsonSerializerOptions options)
 {
-    /// <summary>The reply header that names the fields and parameters that the route does not know.</summary>
+    /// <summary>The reply header that names the remarks of a request, such as <c>reason</c>, which have no effect.</summary>
     public const string IgnoredHeader = "Spm-Ignored";
 
     const int MaxNamed = 16, LongestName = 64;
@@ -24,7 +24,8 @@ sealed class RequestCheck(JsonSerializerOptions options)
             Audit.Describe(context, description?.Of(context.Request, default));
             using var body = await ReadAsync(context.Request, route.Metadata.GetMetadata<IAcceptsMetadata>() is not null);
             // The pool's hosts are not second-guessed: their releases may differ, and guests wait for their requests.
-            if (Access.CallerOf(context)?.Role != Role.Member)
+            // Outside /v1, browsers and scrapers add parameters of their own.
+            if (Access.CallerOf(context)?.Role != Role.Member && context.Request.Path.StartsWithSegments("/v1"))
             {
                 Check(context, route, description, body?.RootElement ?? default);
             }
@@ -39,6 +40,7 @@ sealed class RequestCheck(JsonSerializerOptions options)
         {
             Audit.Describe(context, description?.Of(context.Request, body));
             fields.Check(body, route.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType ?? typeof(NoFields));
+            RefuseUnreadBody(context.Request, body);
             if (fields.HasNullOption)
             {
                 context.Request.Body = NullFields.Remove(body);
@@ -52,17 +54,39 @@ sealed class RequestCheck(JsonSerializerOptions options)
         var known = ParametersOf(route);
         foreach (var name in context.Request.Query.Keys.Except(known, StringComparer.OrdinalIgnoreCase))
         {
-            fields.NoteUnknown("parameter", name, known);
+            if (!IsImplied(context.Request, route, name))
+            {
+                fields.NoteUnknown("parameter", name, known);
+            }
         }
-        bool MayRestrict(string name) => !DeletionExtras.IsHarmless(name, context.Request, route.RoutePattern.RawText, known);
-        if (HttpMethods.IsDelete(context.Request.Method) && fields.Unknown.Find(MayRestrict) is { } unknown)
-        {
-            throw Refusal.Invalid($"this deletion has no parameter '{unknown}'. Nothing was deleted.");
-        }
-        if (fields.Unknown.Count > 0)
+        if (fields.Remarks.Count > 0)
         {
             context.Response.Headers[IgnoredHeader] = string.Join(
-                ", ", fields.Unknown.Distinct().Take(MaxNamed).Select(name => Uri.EscapeDataString(string.Concat(name.Take(LongestName)))));
+                ", ", fields.Remarks.Distinct().Take(MaxNamed).Select(name => Uri.EscapeDataString(string.Concat(name.Take(LongestName)))));
+        }
+    }
+
+    /// <summary>A disk is always deleted with its snapshots.</summary>
+    static bool IsImplied(HttpRequest request, RouteEndpoint route, string parameter) =>
+        route.RoutePattern.RawText == "/v1/disks/{disk}" && parameter == "withSnapshots" && request.Query[parameter] == "true";
+
+    /// <summary>No handler reads a form, and the path takes precedence over a field of the same name.</summary>
+    static void RefuseUnreadBody(HttpRequest request, JsonElement body)
+    {
+        if (body.ValueKind != JsonValueKind.Object)
+        {
+            if (body.ValueKind != JsonValueKind.Null && !BodyLimit.IsDiskData(request) && request.Body.Length > 0)
+            {
+                throw Refusal.Invalid("the request cannot be read: its body is not a JSON object. Parameters belong in the query.");
+            }
+            return;
+        }
+        foreach (var field in body.EnumerateObject().Where(field => field.Value.ValueKind == JsonValueKind.String))
+        {
+            if (request.RouteValues[field.Name] is string inPath && field.Value.GetString() is { Length: > 0 } sent && sent != inPath)
+            {
+                throw Refusal.Invalid($"the field '{field.Name}' differs from the path. Omit it. Nothing was changed.");
+            }
         }
     }
 

@@ -1,21 +1,26 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Api.Http;
 
 /// <summary>Compares a request with its contract. The serializer would leave a missing field null, and drop an unknown one.</summary>
 sealed class RequestFields(JsonSerializerOptions options)
 {
-    /// <summary>A shorter name is a misspelling only with one mistake: two would turn most short words into each other.</summary>
-    const int LongName = 8;
+    /// <summary>These ask for nothing. The empty name stands for <c>_</c>, with which clients bypass caches.</summary>
+    static readonly string[] remarkNames =
+    [
+        "", "requestid", "correlationid", "traceid", "timestamp", "requester", "requestedby", "by", "user", "author", "reason", "comment",
+        "note", "remark", "message", "ticket",
+    ];
 
-    /// <summary>The names that the route does not know. They are accepted, because a later release may send them.</summary>
-    public List<string> Unknown { get; } = [];
+    /// <summary>The remarks that the request contains. They are the only unknown names that are accepted.</summary>
+    public List<string> Remarks { get; } = [];
 
     /// <summary>An optional field is null, and the serializer would use that in place of its default.</summary>
     public bool HasNullOption { get; private set; }
 
-    /// <exception cref="Refusal">A required field is missing, or a known one is misspelled.</exception>
+    /// <exception cref="Refusal">A required field is missing, or a field is unknown.</exception>
     public void Check(JsonElement value, Type type, string path = "")
     {
         var contract = options.GetTypeInfo(type);
@@ -35,27 +40,25 @@ sealed class RequestFields(JsonSerializerOptions options)
         }
     }
 
-    /// <summary>A name without its case and its separators.</summary>
-    public static string Plain(string word) => string.Concat(word.Where(char.IsLetterOrDigit)).ToLowerInvariant();
-
     /// <param name="kind"><c>field</c> or <c>parameter</c>.</param>
-    public void NoteUnknown(string kind, string name, IEnumerable<string> known, string path = "")
+    /// <exception cref="Refusal">The name is no remark, so ignoring it could do something else than the caller asked for.</exception>
+    public void NoteUnknown(string kind, string name, IReadOnlyCollection<string> known, string path = "")
     {
-        var typed = Plain(name);
-        // A name with two more letters, such as 'requester', is a word of its own. But 'snapshotId' means 'snapshot', and ignoring it
-        // would copy other content.
-        var meansItsStem = typed.EndsWith("id", StringComparison.Ordinal) && typed != "requestid";
-        bool IsStem(string word) =>
-            !meansItsStem && typed.Length == word.Length + 2 && typed.StartsWith(Plain(word), StringComparison.Ordinal);
-
-        var candidates = known.Where(word => Math.Abs(word.Length - typed.Length) <= 2 && !IsStem(word)).ToList();
-        if (NearWord.Find(typed, candidates.Select(Plain), typed.Length < LongName ? 1 : 2) is { } near)
+        if (remarkNames.Contains(Plain(name)))
         {
-            var meant = candidates.First(word => Plain(word) == near);
-            throw Refusal.Invalid($"the {kind} '{path}{name}' is unknown. Did you mean '{path}{meant}'? Nothing was changed.");
+            Remarks.Add(path + name);
+            return;
         }
-        Unknown.Add(path + name);
+        var advice = known.Count == 0 ? $"This request has no {kind}s." : $"The {kind}s are {string.Join(", ", known)}.";
+        if (NearWord.Find(Plain(name), known.Select(Plain)) is { } near)
+        {
+            advice = $"Did you mean '{path}{known.First(word => Plain(word) == near)}'?";
+        }
+        throw Refusal.Invalid($"the {kind} '{path}{TextRules.Shown(name)}' is unknown. {advice} Nothing was changed.");
     }
+
+    /// <summary>A name without its case and its separators.</summary>
+    static string Plain(string word) => string.Concat(word.Where(char.IsLetterOrDigit)).ToLowerInvariant();
 
     void CheckItems(IEnumerable<JsonElement> items, Type type, string path)
     {

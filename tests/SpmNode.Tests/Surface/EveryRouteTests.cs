@@ -96,7 +96,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_missing_or_misspelled_field_is_refused_and_an_unknown_one_is_named()
+    public async Task A_missing_misspelled_or_unknown_field_is_refused()
     {
         foreach (var (operation, _) in routes.Where(route => route.Operation.Body is not null))
         {
@@ -117,41 +117,44 @@ public sealed class EveryRouteTests : IAsyncLifetime
                 Expect(status == HttpStatusCode.BadRequest && text.Contains("Did you mean", StringComparison.Ordinal), operation, text);
             }
         }
-        Assert.Empty(pool.Tasks.List());
         foreach (var (operation, _) in routes.Where(route => route.Operation.Body is not null))
         {
-            var (_, text, ignored) = await CallAsync(operation, Role.Admin, With(operation.Body!.Value.Example, "fromALaterRelease"));
-            Expect(ignored == "fromALaterRelease", operation, text);
+            var (status, text, _) = await CallAsync(operation, Role.Admin, With(operation.Body!.Value.Example, "dryRun"));
+            Expect(status == HttpStatusCode.BadRequest && text.Contains("dryRun", StringComparison.Ordinal), operation, text);
         }
+        Assert.Empty(pool.Tasks.List());
         await CheckListsAsync();
     }
 
-    [Fact]
-    public async Task Only_a_deletion_refuses_an_unknown_parameter()
+    [Theory]
+    [InlineData("dryRun")]
+    [InlineData("wipe")]
+    [InlineData("discard")]
+    [InlineData("force")]
+    [InlineData("request")]
+    public async Task Each_route_refuses_a_parameter_that_it_does_not_have(string name)
     {
-        foreach (var (operation, _) in routes)
+        foreach (var (operation, _) in routes.Where(route => route.Operation.Path.StartsWith("/v1/", StringComparison.Ordinal)))
         {
-            var (status, text, ignored) = await CallAsync(operation, Role.Admin, id: pool.Ids.Next(), query: "dryRun=true");
-            Expect(operation.Method == "DELETE" ? status == HttpStatusCode.BadRequest : ignored == "dryRun", operation, text);
+            var own = document["paths"]![operation.Path]![operation.Method.ToLowerInvariant()]!["parameters"] as JsonArray ?? [];
+            if (own.All(parameter => $"{parameter!["name"]}" != name))
+            {
+                var (status, text, _) = await CallAsync(operation, Role.Admin, id: pool.Ids.Next(), query: $"{name}=true");
+                var isNamed = operation.Method == "HEAD" || text.Contains("is unknown", StringComparison.Ordinal);
+                Expect(status == HttpStatusCode.BadRequest && isNamed, operation, text);
+            }
         }
+        Assert.Empty(pool.Tasks.List());
         await CheckListsAsync();
     }
 
     [Fact]
-    public async Task A_deletion_ignores_remarks_and_the_parameters_of_other_deletions()
+    public async Task A_deletion_ignores_remarks()
     {
-        var deletions = routes.Select(route => route.Operation).Where(operation => operation.Method == "DELETE").ToList();
-        var parameters = deletions.SelectMany(one => document["paths"]![one.Path]!["delete"]!["parameters"] as JsonArray ?? [])
-            .Where(parameter => $"{parameter!["in"]}" == "query").Select(parameter => $"{parameter!["name"]}").Distinct();
-        foreach (var operation in deletions)
+        foreach (var (operation, _) in routes.Where(route => route.Operation.Method == "DELETE"))
         {
             var (_, text, ignored) = await CallAsync(operation, Role.Admin, """{"reason":"ticket 17","requestId":"a"}""", query: "_=17");
             Expect(ignored == "reason, requestId, _", operation, text);
-        }
-        var lease = deletions.Single(operation => operation.Path == "/v1/leases/{name}");
-        foreach (var name in parameters)
-        {
-            Assert.Equal(name, (await CallAsync(lease, Role.Admin, query: $"{name}=true")).Ignored);
         }
         await CheckListsAsync();
     }
@@ -248,6 +251,8 @@ public sealed class EveryRouteTests : IAsyncLifetime
     [InlineData("POST /v1/disks", "[")]
     [InlineData("DELETE /v1/disks/{disk}", """{"dryRun":true}""")]
     [InlineData("DELETE /v1/disks/{disk}", """{"wipe":true}""")]
+    [InlineData("DELETE /v1/disks/{disk}", "wipe=true")]
+    [InlineData("POST /v1/volumes/{volume}/changes", """{"change":"reduce","volume":"another"}""")]
     [InlineData("DELETE /v1/disks/{disk}", """{"withSnapshots":false}""")]
     public async Task A_body_that_only_resembles_a_request_is_refused(string route, string body) => Assert.Equal(
         HttpStatusCode.BadRequest, (await CallAsync(routes.Single(one => $"{one.Operation}" == route).Operation, Role.Admin, body)).Status);
