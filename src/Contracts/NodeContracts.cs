@@ -75,6 +75,17 @@ public sealed record StatusReply(
 
     /// <summary>The health of the whole domain. Only <c>spm status --json</c> adds it.</summary>
     public HealthReply? Health { get; init; }
+
+    internal bool RequiresTls { get; init; }
+
+    internal bool LeaderRequiresTls { get; init; }
+
+    /// <summary>The status with the addresses that <see cref="ShownAddress"/> describes.</summary>
+    internal StatusReply ForUser() => this with
+    {
+        Url = Url is null ? null : ShownAddress.Of(Url, RequiresTls),
+        LeaderUrl = LeaderUrl is null ? null : ShownAddress.Of(LeaderUrl, LeaderRequiresTls),
+    };
 }
 
 /// <summary>The path that guest I/O takes to a LUN.</summary>
@@ -147,7 +158,14 @@ public sealed record ActiveVolumeReply(
 /// <param name="Reached">Whether the responding host can reach this host over the network; null if unknown.</param>
 public sealed record HostReply(
     int HostId, string Name, string State, ulong Generation, string? Url, string Role, double? SinceSeconds, string? Watchdog, string? Build,
-    int Preference, bool Maintenance, string Kind = "node", bool? Reached = null, string? Tls = null);
+    int Preference, bool Maintenance, string Kind = "node", bool? Reached = null, string? Tls = null)
+{
+    internal bool RequiresTls => Tls == "only";
+
+    /// <summary>The host with the address that <see cref="ShownAddress"/> describes.</summary>
+    internal HostReply ForUser(bool isBehindGateway = false) =>
+        Url is null ? this : this with { Url = ShownAddress.Of(Url, RequiresTls || isBehindGateway) };
+}
 
 /// <param name="ResumeBehavior">
 /// What to do after a storage error, as in oVirt: <c>auto_resume</c> (the default for a new guest), <c>leave_paused</c> or <c>kill</c>.

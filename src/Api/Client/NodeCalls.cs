@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text.Json;
 using Polly;
@@ -18,6 +19,7 @@ sealed class NodeCalls : IDisposable
     readonly HttpClient http;
     readonly SpmSilence? known;
     readonly bool isForeign;
+    volatile bool hasLeftMachine;
 
     /// <param name="known">If the node is contacted as the SPM: what another node reports about it, for error messages.</param>
     public NodeCalls(Uri node, TimeSpan timeout, HttpMessageHandler? handler, SpmSilence? known, bool isForeign = false)
@@ -30,7 +32,10 @@ sealed class NodeCalls : IDisposable
         {
             PooledConnectionLifetime = TimeSpan.FromMinutes(2), ConnectTimeout = NodeSocket.ReadyLimit,
             UseProxy = false, AllowAutoRedirect = false,
-            ConnectCallback = (asked, stop) => isLocal ? LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop) : NodeSocket.ConnectAsync(asked.DnsEndPoint, stop),
+            ConnectCallback = (asked, stop) => isLocal ? LocalSocket.ConnectAsync(node.LocalPath, asked.DnsEndPoint, stop)
+                : ConnectAsync(asked.DnsEndPoint, stop),
+            // A local user has no token by which to verify the pool's CA, and nothing can intercept a connection within the machine.
+            SslOptions = { RemoteCertificateValidationCallback = (_, _, _, errors) => errors == SslPolicyErrors.None || !hasLeftMachine },
         })
         {
             BaseAddress = isLocal ? LocalSocket.Node
@@ -88,7 +93,8 @@ sealed class NodeCalls : IDisposable
             throw spm is null
                 ? Silent(why, $"no answer from {Node}: {why}. "
                     + (failed is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
-                        ? "Without SPM_TOKEN, use http://HOST:PORT; or trust the certificate that 'spm access ca' prints."
+                        ? "Another machine's node needs a token from 'spm access add' in SPM_TOKEN. "
+                            + "If the node has no TLS or runs with --insecure-listen, use http://HOST:PORT."
                         : "Is the node running there?"),
                     failed is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError })
                 : await SpmSilenceAsync(spm, why);
@@ -109,6 +115,16 @@ sealed class NodeCalls : IDisposable
     }
 
     public void Dispose() => http.Dispose();
+
+    async ValueTask<Stream> ConnectAsync(DnsEndPoint host, CancellationToken stop)
+    {
+        var stream = await NodeSocket.ConnectAsync(host, stop);
+        if (Locality.IsElsewhere(((NetworkStream)stream).Socket))
+        {
+            hasLeftMachine = true;
+        }
+        return stream;
+    }
 
     static async Task<T> RetryAsync<T>(Task<T> first, Func<Task<T>> attempt)
     {

@@ -22,9 +22,11 @@ sealed record SpmSilence(string? Name, string Url, TimeSpan? Silent, TimeSpan? B
     /// <param name="url">The address at which the SPM was contacted.</param>
     public static SpmSilence Of(StatusReply? status, string url)
     {
-        var known = status?.LeaderUrl?.TrimEnd('/') == url.TrimEnd('/') ? status : null;
+        static string Plain(string address) => ShownAddress.WithoutTls(address).TrimEnd('/');
+        var known = status?.LeaderUrl is { } leader && Plain(leader) == Plain(url) ? status.ForUser() : null;
         return new SpmSilence(
-            known?.LeaderName, url, known?.LeaderSilentSeconds is { } silent ? TimeSpan.FromSeconds(silent) : null,
+            known?.LeaderName, known?.LeaderUrl ?? url,
+            known?.LeaderSilentSeconds is { } silent ? TimeSpan.FromSeconds(silent) : null,
             status is { FailoverBoundSeconds: > 0 } ? TimeSpan.FromSeconds(status.FailoverBoundSeconds) : null,
             known?.LeaderOutOfReach ?? false)
         {

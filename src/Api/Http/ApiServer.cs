@@ -88,7 +88,7 @@ static class ApiServer
         }
         app.Use((context, next) => ChooseHostAsync(node, context, next));
         app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
-        MapReading(app, node);
+        MapReading(app, node, hasGateway: settings.Gateway is not null);
         HealthRoutes.Map(app, node, settings);
         PoolRoutes.Map(app, node);
         MapLocal(app, node);
@@ -119,14 +119,25 @@ static class ApiServer
         await next(context);
     }
 
-    static void MapReading(WebApplication app, INodeService node)
+    static void MapReading(WebApplication app, INodeService node, bool hasGateway)
     {
+        static bool IsFromHost(HttpRequest http) => Access.CallerOf(http.HttpContext)?.Role == Role.Member;
         app.MapGet("/v1/status", Role.Viewer, async (HttpRequest http) =>
         {
             var status = await node.ReadStatusAsync();
-            return status with { PassesOn = status.LeaderUrl is { Length: > 0 } leader && ForwarderOf(leader, http) is not null };
+            status = status with { PassesOn = status.LeaderUrl is { Length: > 0 } leader && ForwarderOf(leader, http) is not null };
+            // The node of a local domain has no TLS of its own, but a gateway requires it.
+            if (hasGateway && LocalDomain.Is(status.Kind))
+            {
+                status = status with { RequiresTls = true, LeaderRequiresTls = true };
+            }
+            return IsFromHost(http) ? status : status.ForUser();
         });
-        app.MapGet("/v1/hosts", Role.Viewer, node.HostsAsync);
+        app.MapGet("/v1/hosts", Role.Viewer, async (HttpRequest http) =>
+        {
+            var hosts = await node.HostsAsync();
+            return IsFromHost(http) ? hosts : [.. hosts.Select(host => host.ForUser(hasGateway && host.HostId == 0))];
+        });
         app.MapGet("/metrics", Role.Metrics, () => Results.Text(node.Metrics(), "text/plain; version=0.0.4; charset=utf-8"));
         app.MapGet("/healthz", Role.None, () =>
         {
@@ -240,7 +251,8 @@ static class ApiServer
         }
         if (IsFromBrowser(http))
         {
-            throw Refusal.Unavailable($"another host serves this request, and does not accept it from here. Use its web UI: {url}");
+            throw Refusal.Unavailable("another host serves this request, and does not accept it from here. Use its web UI: "
+                + ShownAddress.Of(url, requiresTls: true));
         }
         return Results.Redirect(RedirectUrl(url, http).TrimEnd('/') + RequestTarget.Of(http), permanent: false, preserveMethod: true);
     }

@@ -41,6 +41,6 @@ sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService
         others is null ? null : Checked(await others.StatusAsync(host.Url!), host);
 
     /// <summary>Nodes without --listen all advertise the same address.</summary>
-    static StatusReply Checked(StatusReply status, HostReply host) =>
-        status.HostId == host.HostId ? status : throw Refusal.Unavailable($"at {host.Url}, '{status.Name}' responds instead.");
+    static StatusReply Checked(StatusReply status, HostReply host) => status.HostId == host.HostId
+        ? status : throw Refusal.Unavailable($"at {host.ForUser().Url}, '{status.Name}' responds instead.");
 }

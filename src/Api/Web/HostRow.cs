@@ -18,7 +18,8 @@ sealed record HostRow(
     {
         var status = answer?.Report?.Status;
         return new HostRow(
-            host.Name, host.State, host.Role, host.Kind, host.Url, host.Build, host.Preference > 0 ? host.Preference : null, host.Maintenance ? true : null,
+            host.Name, host.State, host.Role, host.Kind, host.ForUser().Url, host.Build,
+            host.Preference > 0 ? host.Preference : null, host.Maintenance ? true : null,
             host.State == "live" ? Late(host.SinceSeconds, own) : Whole(host.SinceSeconds), Whole(status?.LeaseMarginSeconds), LeaseTimeouts * own.IoTimeoutSeconds,
             answer?.Report is not null ? true : host.Reached, status?.Role, answer?.Silence);
     }

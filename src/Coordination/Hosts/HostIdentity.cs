@@ -13,6 +13,12 @@ public sealed record HostIdentity(int HostId, string Name, string StateDirectory
     /// <summary>R36: whether this process can be an interim SPM. An offline command, which has no address, cannot.</summary>
     public bool SparesDeposed { get; init; } = Url.Length > 0;
 
+    /// <summary>Whether other machines must use TLS to reach this node. An offline command assumes the default.</summary>
+    public bool RequiresTls { get; init; } = true;
+
+    /// <summary>A node's address for a message. The nodes of a pool are taken to agree on TLS.</summary>
+    public string Show(string url) => ShownAddress.Of(url, RequiresTls);
+
     /// <summary>
     /// R30: the name under which the host id is held. It must be unique, because it distinguishes two claimants of one id.
     /// </summary>

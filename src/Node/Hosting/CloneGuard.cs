@@ -61,7 +61,8 @@ sealed class CloneGuard(Membership membership, Func<string, Task<HeldLeasesReply
                 one => one.HostId == self.HostId);
             var isOwnLease = reported?.Name == self.LeaseName && reported.Generation == keeper.Generation;
             return isOwnLease && reported!.Timestamp >= before?.Timestamp ? null : Refusal.Unavailable(
-                $"'{host.Name}' at {host.Url} uses another copy of {membership.ControlArea.Path}, so no request is sent there. "
+                $"'{host.Name}' at {membership.Identity.Show(host.Url)} uses another copy of {membership.ControlArea.Path}, "
+                + "so no request is sent there. "
                 + "To recover a disk from a snapshot, stop this node and use 'spm volume export --read-only'.");
         }
         catch (Refusal failed)
@@ -70,7 +71,10 @@ sealed class CloneGuard(Membership membership, Func<string, Task<HeldLeasesReply
         }
         catch (TimeoutException)
         {
-            return new Refusal(RefusalCode.Unavailable, $"'{host.Name}' at {host.Url} does not respond.") { TransportError = "timed out" };
+            return new Refusal(RefusalCode.Unavailable, $"'{host.Name}' at {membership.Identity.Show(host.Url)} does not respond.")
+            {
+                TransportError = "timed out",
+            };
         }
     }
 

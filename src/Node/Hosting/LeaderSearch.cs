@@ -83,7 +83,8 @@ sealed class LeaderSearch(Membership membership, TimeProvider clock, NodeAddress
     {
         var record = membership.RecordOf(seen.OwnerId, seen.Generation);
         var silent = clock.GetElapsedTime(0) - membership.Keeper?.Hosts.Find(seen.OwnerId)?.Since;
-        return new(record?.Name, record?.Url ?? "", silent, membership.Timing.FailoverBound, record is not null && IsOutOfReach(record))
+        var url = Self.Show(record?.Url ?? "");
+        return new(record?.Name, url, silent, membership.Timing.FailoverBound, record is not null && IsOutOfReach(record))
         {
             MayBeDeposed = role.MayDepose && role.WhyNoSuccessor is null,
             WhyNoSuccessor = role.WhyNoSuccessor,

@@ -12,7 +12,8 @@ static class NotHere
             $"volume {volume.Name}{(volume.Alias is { } alias ? $" ('{alias}')" : "")} is not active on this host, "
             + $"'{membership.Identity.Name}', but on "
             + string.Join(", ", records.Select(user =>
-                KnownHost.Label(user.Host, user.Record?.Name) + (user.Record?.Url is { Length: > 0 } url ? $" at {url}" : "")))
+                KnownHost.Label(user.Host, user.Record?.Name) + (user.Record?.Url is { Length: > 0 } url
+                    ? $" at {membership.Identity.Show(url)}" : "")))
             + ". Deactivate it there, or from here with --on.");
     }
 }

@@ -54,7 +54,7 @@ sealed class Reachability(Membership membership, NodeAddress address, ILogger lo
         if (now != reported)
         {
             log.Write(now is null ? LogLevel.Information : LogLevel.Warning, now is null
-                ? $"resolved: every running host of the pool can reach this node at {address.Url}"
+                ? $"resolved: every running host of the pool can reach this node at {membership.Identity.Show(address.Url)}"
                 : $"WARNING: {now}");
         }
         reported = now;

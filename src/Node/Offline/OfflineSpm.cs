@@ -145,7 +145,8 @@ sealed class OfflineSpm : IAsyncDisposable
 
     string Name(int hostId, ulong generation) =>
         Membership.RecordOf(hostId, generation) is { } record
-            ? $"host {hostId}, '{record.Name}'{(record.Url.Length > 0 ? $" at {record.Url}" : " (an offline command)")}"
+            ? $"host {hostId}, '{record.Name}'"
+                + (record.Url.Length > 0 ? $" at {Membership.Identity.Show(record.Url)}" : " (an offline command)")
             : $"host {hostId}";
 }
 

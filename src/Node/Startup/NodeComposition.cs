@@ -30,7 +30,10 @@ static class NodeComposition
         var (options, address, metrics, page, log) =
             (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
         var identity = new HostIdentity(
-            options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision);
+            options.HostId, options.Name!, options.State, MachineId.Read(options.State), BootId.Read(), address.Url, ThisHost.Revision)
+        {
+            RequiresTls = PeerMessages.SpeaksTls(options, address) && !options.InsecureListen,
+        };
         var health = new HostHealth(controlArea.Timing, ThisHost.BootClock, new LeaseMetrics(metrics));
         var (watchdogKind, watchdog) = Watchdog(options, controlArea, log);
         var enforcer = new DeadlineEnforcer(

@@ -53,9 +53,8 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         NodeMetrics metrics, ILogger log)
     {
         // Hosts authenticate with the same keys on both transports.
-        var speaksTls = !IsBehindProxy(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
         var directory = new MemberDirectory(
-            controlArea, membership, role, ThisHost.BootClock, speaksTls, refusesPlain: !options.InsecureListen);
+            controlArea, membership, role, ThisHost.BootClock, SpeaksTls(options, address), refusesPlain: !options.InsecureListen);
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
         var http = new HttpClusterTransport(
@@ -74,6 +73,9 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
         var transport = new AkkaClusterTransport(() => mesh.System, directory, http, Timeout, () => metrics.CountRequest("akka"));
         return new PeerMessages(service) { Transport = transport, Notices = transport, Events = transport, Members = members };
     }
+
+    internal static bool SpeaksTls(NodeOptions options, NodeAddress address) =>
+        !IsBehindProxy(options, address) && address.Url.StartsWith("http:", StringComparison.OrdinalIgnoreCase);
 
     /// <returns>Null if this node has no messaging address that it can advertise.</returns>
     internal static MeshSettings? SettingsOf(NodeOptions options, NodeAddress address)

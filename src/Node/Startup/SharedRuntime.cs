@@ -68,7 +68,7 @@ sealed class SharedRuntime : IDomainRuntime
     public void Announce(string listening)
     {
         var address = services.Address.Value;
-        services.Log.Info($"node '{services.Options.Name}' of domain {area.Uuid}, API at {address.Url}");
+        services.Log.Info($"node '{services.Options.Name}' of domain {area.Uuid}, API at {node.Membership.Identity.Show(address.Url)}");
         if (address.Explain() is { } limited)
         {
             services.Log.Info(limited);

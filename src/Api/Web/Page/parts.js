@@ -54,7 +54,7 @@ export function showLost(since) {
   const others = [...pool.hosts.values()].filter((host) => host.url && host.state === 'live' && !host.silence && host.name !== pool.node.name).slice(0, 5);
   find('lost-others').replaceChildren(...others.map((host) => {
     const there = new URL(host.url);
-    there.protocol = location.protocol;
+    if (location.protocol === 'https:') there.protocol = 'https:';
     const link = make('a', '', host.name);
     link.href = there.href;
     return make('li', '', link);
