@@ -12,7 +12,7 @@ namespace OvirtSpm.Contracts;
 /// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated,
 /// or while all volumes on a LUN fit at their maximum.
 /// </param>
-/// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters.</param>
+/// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters. Only nodes up to 1.4.0 may omit it.</param>
 /// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>
 /// <param name="State"><c>active</c>, or <c>closed</c> to new disks; null from an earlier release.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
@@ -38,8 +38,8 @@ public sealed record SpaceReply(
 /// <param name="Subclusters">New overlays have subclusters, so that a first write does not copy a whole cluster.</param>
 public sealed record SpaceRequest(
     int? OvercommitPercent = null, int? ReservePercent = null, long? ReserveMib = null, int? WarnPercent = null,
-    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
-    bool? Subclusters = null) : IPoolRequest<SpaceReply>
+    string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null, bool? Subclusters = null)
+    : IPoolRequest<SpaceReply>
 {
     /// <summary>A name that a disk is about to lose. Clients cannot set it.</summary>
     internal string? FormerName { get; init; }

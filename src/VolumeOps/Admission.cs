@@ -63,25 +63,14 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
         or LiveStep.Join or VolumeChange.Rename or VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Revert
         or VolumeChange.DeleteSnapshot or VolumeChange.Set { Description: not null } or CreateVolumeRequest { Replaces: not null };
 
-    /// <summary>Whether the request leaves a named volume as it is. In a shared domain, a disk that becomes a parent is frozen.</summary>
-    bool OnlyReads(IPoolRequest request, string reference, VolumeInfo? named) => request switch
-    {
-        FetchTemplateRequest => true,
-        CreateVolumeRequest asked when reference == asked.Replaces => false,
-        CreateVolumeRequest asked when reference == asked.Parent => pool.IsLocal || named?.Slot?.Role == VolumeRole.Shared,
-        CreateVolumeRequest => true,
-        _ => false,
-    };
-
     async Task<TReply> AdmitAsync<TReply>(IPoolRequest<TReply> request, Func<IPoolRequest<TReply>, Task<TReply>> act)
     {
         List<VolumeInfo?> volumes = [];
         foreach (var reference in RequestTargets.Of(request))
         {
-            var named = await TryResolveAsync(reference);
-            await ShortPrefixRule.CheckAsync(pool, reference, OnlyReads(request, reference, named));
-            volumes.Add(named);
+            volumes.Add(await TryResolveAsync(reference));
         }
+        await ShortPrefixRule.CheckAsync(pool, request);
         foreach (var volume in volumes.OfType<VolumeInfo>().Where(_ => request is not LiveStep))
         {
             await PartRules.CheckAsync(request, volume, pool);

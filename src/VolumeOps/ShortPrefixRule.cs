@@ -10,7 +10,7 @@ static class ShortPrefixRule
 
     /// <param name="onlyReads">The volume is read or copied, and does not change. Only a former name is refused.</param>
     /// <returns>A warning if the word is accepted as a short prefix; otherwise null.</returns>
-    /// <exception cref="Refusal">The word is a disk's former name, or the domain refuses short prefixes.</exception>
+    /// <exception cref="Refusal">The word is a disk's former name, or a short prefix of a volume that would change.</exception>
     public static async Task<string?> CheckAsync(IStoragePool pool, string? typed, bool onlyReads = false)
     {
         if (await FindByPrefixAsync(pool, typed) is not { } volume)
@@ -29,13 +29,23 @@ static class ShortPrefixRule
         {
             return $"{match}.";
         }
-        if (rules.RefusesShortPrefixes == true)
-        {
-            throw Refusal.Invalid(
-                $"{match}. This domain refuses short prefixes: specify the alias, or at least {VolumeReference.SafePrefix} characters.");
-        }
-        return $"{match}. 'spm domain set --short-prefixes refuse' prevents such matches.";
+        throw Refusal.Invalid(
+            $"{match}. A change refuses short prefixes: specify the alias, or at least {VolumeReference.SafePrefix} characters.");
     }
+
+    /// <summary>Checks every existing volume that a request names.</summary>
+    public static async Task CheckAsync(IStoragePool pool, IPoolRequest request)
+    {
+        foreach (var reference in RequestTargets.Of(request).Where(MayBePrefix))
+        {
+            await CheckAsync(pool, reference, await OnlyReadsAsync(pool, request, reference));
+        }
+    }
+
+    /// <summary>Whether a volume stays as it is when it becomes a parent. In a shared domain, a disk becomes read-only.</summary>
+    public static async Task<bool> KeepsParentAsync(IStoragePool pool, string parent) =>
+        await FindByPrefixAsync(pool, parent) is null or { Role: "template" }
+        || LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
 
     /// <summary>Call this only for a word that is no volume's alias.</summary>
     public static void RefuseFormerName(string word, SpaceReply rules)
@@ -65,4 +75,13 @@ static class ShortPrefixRule
             return null;
         }
     }
+
+    static async Task<bool> OnlyReadsAsync(IStoragePool pool, IPoolRequest request, string reference) => request switch
+    {
+        FetchTemplateRequest => true,
+        CreateVolumeRequest asked when reference == asked.Replaces => false,
+        CreateVolumeRequest asked when reference == asked.Parent => await KeepsParentAsync(pool, reference),
+        CreateVolumeRequest => true,
+        _ => false,
+    };
 }

@@ -11,7 +11,6 @@ static class SpaceDescription
         ReservePercent = request.ReservePercent ?? now.ReservePercent,
         ReserveMib = request.ReserveMib ?? now.ReserveMib,
         WarnPercent = request.WarnPercent ?? now.WarnPercent,
-        RefusesShortPrefixes = request.RefusesShortPrefixes ?? now.RefusesShortPrefixes,
         IsQuickTakeover = request.Takeover is null ? now.IsQuickTakeover : request.Takeover == "quick",
         IsClosed = request.State is null ? now.IsClosed : request.State == "closed",
         Discards = request.Discard ?? now.Discards,
@@ -24,7 +23,7 @@ static class SpaceDescription
         space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
-        space.Rules.RefusesShortPrefixes ? true : null, space.Rules.IsQuickTakeover ? "quick" : null,
+        RefusesShortPrefixes: true, space.Rules.IsQuickTakeover ? "quick" : null,
         space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes, space.Rules.UsesSubclusters,
         space.Rules.FormerNames is [] ? null : [.. space.Rules.FormerNames]);
 
@@ -41,7 +40,7 @@ static class SpaceDescription
         if (request == new SpaceRequest())
         {
             throw Refusal.Invalid("no change was specified. Add --overcommit, --reserve, --warn, --state, --discard, --max-disk-size, "
-                + "--subclusters, --short-prefixes or --takeover.");
+                + "--subclusters or --takeover.");
         }
         DomainRules.Check(request, isOnLun);
         if (request.Takeover is not (null or "proven") && (request.Takeover != "quick" || !isOnLun))

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Api.Http;
 
@@ -22,14 +23,34 @@ static partial class AttachmentRoutes
             return Libvirt().HookAsync(request);
         });
         // These routes require an admin, because they change libvirt's domains and directories as root.
-        app.MapPost("/v1/libvirt/disks", Role.Admin, "guest attach '{domain}' '{disk}'", (PlugDiskRequest request, HttpRequest http) =>
-            ApiServer.Audited(node, http, Libvirt().PlugAsync(request)));
-        app.MapPost("/v1/libvirt/removals", Role.Admin, "guest detach '{domain}' '{disk}'", (UnplugDiskRequest request, HttpRequest http) =>
-            ApiServer.Audited(node, http, Libvirt().UnplugAsync(request)));
-        app.MapPost("/v1/libvirt/imports", Role.Admin, "guest import '{domain}': {step}", (ImportDisksRequest request, HttpRequest http) =>
-            request.Step == "wait" ? Libvirt().ImportAsync(request) : ApiServer.Audited(node, http, Libvirt().ImportAsync(request)));
-        app.MapPost("/v1/libvirt/moves", Role.Admin, "point libvirt's domains to the moved disk '{disk}'", (MovedDiskRequest request) =>
-            Libvirt().FollowMoveAsync(request));
+        app.MapPost("/v1/libvirt/disks", Role.Admin, "guest attach '{domain}' '{disk}'",
+            async (PlugDiskRequest request, HttpRequest http) =>
+            {
+                await ShortPrefixRule.CheckAsync(node, request.Disk, onlyReads: request.ReadOnly || request.Cdrom);
+                return await ApiServer.Audited(node, http, Libvirt().PlugAsync(request));
+            });
+        app.MapPost("/v1/libvirt/removals", Role.Admin, "guest detach '{domain}' '{disk}'",
+            async (UnplugDiskRequest request, HttpRequest http) =>
+            {
+                await ShortPrefixRule.CheckAsync(node, request.Disk);
+                return await ApiServer.Audited(node, http, Libvirt().UnplugAsync(request));
+            });
+        app.MapPost("/v1/libvirt/imports", Role.Admin, "guest import '{domain}': {step}",
+            async (ImportDisksRequest request, HttpRequest http) =>
+            {
+                foreach (var volume in request.Volumes.Values)
+                {
+                    await ShortPrefixRule.CheckAsync(node, volume);
+                }
+                var importing = Libvirt().ImportAsync(request);
+                return await (request.Step == "wait" ? importing : ApiServer.Audited(node, http, importing));
+            });
+        app.MapPost("/v1/libvirt/moves", Role.Admin, "point libvirt's domains to the moved disk '{disk}'",
+            async (MovedDiskRequest request) =>
+            {
+                await ShortPrefixRule.CheckAsync(node, request.Disk);
+                return await Libvirt().FollowMoveAsync(request);
+            });
         app.MapPost("/v1/libvirt/paths", Role.Admin, "publish the disks' paths on this host", () => Libvirt().PublishAsync());
     }
 

@@ -19,8 +19,12 @@ static class TransferRoutes
     public static void Map(WebApplication app, INodeService node)
     {
         app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
-            (UploadRequest request, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
-                node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request)), Created));
+            async (UploadRequest request, string? purpose, HttpRequest http) =>
+            {
+                await ShortPrefixGuard.CheckAsync(node, request.Volume);
+                return await ApiServer.AtLeaderAsync(
+                    node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request)), Created);
+            });
         app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, "volume export '{volume}'",
             (string volume, string? request, string? since, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
                 node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));

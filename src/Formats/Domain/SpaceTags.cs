@@ -12,7 +12,6 @@ namespace OvirtSpm.Formats.Domain;
 /// SPM_RESERVE_PERCENT=5    reserved for running guests; the larger of the two applies
 /// SPM_RESERVE_MIB=10240
 /// SPM_WARN_PERCENT=85      the usage at which the status, log and metrics warn
-/// SPM_NO_SHORT_PREFIX=1    changes refuse a UUID prefix of under 8 characters
 /// SPM_FORMER_NAMES=db01.c0de   hexadecimal names that disks have had, oldest first; they are never taken as a UUID prefix
 /// SPM_TAKEOVER=quick       a silent SPM is deposed before it is proven dead
 /// SPM_DISCARD=1            freed extents are discarded
@@ -30,7 +29,6 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public const string ReservePercentPrefix = "SPM_RESERVE_PERCENT=";
     public const string ReserveMibPrefix = "SPM_RESERVE_MIB=";
     public const string WarnPrefix = "SPM_WARN_PERCENT=";
-    public const string NoShortPrefixTag = "SPM_NO_SHORT_PREFIX=1";
     public const string FormerNamesPrefix = "SPM_FORMER_NAMES=";
     public const string QuickTakeoverTag = "SPM_TAKEOVER=quick";
     public const string DiscardTag = "SPM_DISCARD=1";
@@ -48,8 +46,6 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     /// <summary>The defaults: no overcommit limit and no reserve, as in oVirt, and a warning at 85 %.</summary>
     public static readonly SpaceTags Default = new(OvercommitPercent: null, ReservePercent: 0, ReserveMib: 0, WarnPercent: 85, Wrong: []);
 
-    public bool RefusesShortPrefixes { get; init; }
-
     public EquatableList<string> FormerNames { get; init; }
 
     public bool IsQuickTakeover { get; init; }
@@ -64,7 +60,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     public long MaxDiskBytes { get; init; } = DomainLimits.DefaultDiskLimitBytes;
 
     public static bool IsSpace(string tag) =>
-        tag is NoShortPrefixTag or QuickTakeoverTag or DiscardTag or ClosedTag or SubclustersTag
+        tag is QuickTakeoverTag or DiscardTag or ClosedTag or SubclustersTag
         || tag.StartsWith(MaxDiskPrefix, StringComparison.Ordinal) || tag.StartsWith(FormerNamesPrefix, StringComparison.Ordinal)
         || tag.StartsWith(OvercommitPrefix, StringComparison.Ordinal) || tag.StartsWith(ReservePercentPrefix, StringComparison.Ordinal)
         || tag.StartsWith(ReserveMibPrefix, StringComparison.Ordinal) || tag.StartsWith(WarnPrefix, StringComparison.Ordinal);
@@ -73,7 +69,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
     {
         int? overcommit = null, percent = null, mib = null, warn = null, tib = null;
         var wrong = ImmutableArray.CreateBuilder<string>();
-        bool refusesShortPrefixes = false, isQuick = false, discards = false, isClosed = false, usesSubclusters = false;
+        bool isQuick = false, discards = false, isClosed = false, usesSubclusters = false;
         List<string> formerNames = [];
         foreach (var tag in tags.Where(IsSpace))
         {
@@ -82,7 +78,6 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
                 formerNames.AddRange(tag[FormerNamesPrefix.Length..].Split('.', StringSplitOptions.RemoveEmptyEntries));
             }
 
-            refusesShortPrefixes |= tag == NoShortPrefixTag;
             isQuick |= tag == QuickTakeoverTag;
             discards |= tag == DiscardTag;
             usesSubclusters |= tag == SubclustersTag;
@@ -99,7 +94,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
         return new SpaceTags(overcommit, percent ?? 0, mib ?? 0, warn ?? Default.WarnPercent, new(wrong.ToImmutable()))
         {
-            RefusesShortPrefixes = refusesShortPrefixes, IsQuickTakeover = isQuick, Discards = discards, IsClosed = isClosed,
+            IsQuickTakeover = isQuick, Discards = discards, IsClosed = isClosed,
             MaxDiskBytes = (long)(tib ?? LeastDiskTib) << 40, UsesSubclusters = usesSubclusters, FormerNames = [.. formerNames],
         };
     }
@@ -143,8 +138,7 @@ public sealed record SpaceTags(int? OvercommitPercent, int ReservePercent, long 
 
         (bool IsOn, string Tag)[] switches =
         [
-            (RefusesShortPrefixes, NoShortPrefixTag), (IsQuickTakeover, QuickTakeoverTag), (Discards, DiscardTag), (IsClosed, ClosedTag),
-            (UsesSubclusters, SubclustersTag),
+            (IsQuickTakeover, QuickTakeoverTag), (Discards, DiscardTag), (IsClosed, ClosedTag), (UsesSubclusters, SubclustersTag),
         ];
         tags.AddRange(switches.Where(one => one.IsOn).Select(one => one.Tag));
         return tags.ToImmutable();

@@ -10,12 +10,18 @@ sealed record NewDomain(
 {
     public bool IsQuickTakeover { get; init; }
 
-    public bool RefusesShortPrefixes { get; init; }
+    /// <summary>Stock lvm2 refuses to change the volume group.</summary>
+    public bool IsGuarded { get; init; }
 
+    /// <summary>The domain that <c>spm init</c> and <c>spm domain attach --create</c> create.</summary>
+    /// <param name="takeover">The takeover mode on a LUN; null for quick.</param>
     /// <param name="watchdogSeconds">Null for the default of the kind.</param>
-    public static NewDomain Default(int ioSeconds, int? watchdogSeconds) => new(
+    public static NewDomain ForSite(IStorageKind kind, int ioSeconds, int? watchdogSeconds, string? takeover = null) => new(
         Guid.NewGuid(), "", ioSeconds, watchdogSeconds ?? 60, "128M", Wipe: false, Wait: false, OneHost: false, Homes: null,
-        new HashSet<string>(watchdogSeconds is null ? [] : ["--watchdog-timeout"]));
+        new HashSet<string>(watchdogSeconds is null ? [] : ["--watchdog-timeout"]))
+    {
+        IsQuickTakeover = kind.Name == "block" && takeover != "proven", IsGuarded = kind.Name == "block",
+    };
 }
 
 /// <summary>The options of <c>spm domain adopt</c>.</summary>

@@ -24,10 +24,9 @@ static class PoolCheck
             // Further requests would wait for the storage again.
             return findings;
         }
-        var advice = await ShortPrefixesAsync(node);
         if (LocalDomain.Is(status.Kind))
         {
-            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. advice, .. findings];
+            return [Finding.Fine("node", $"'{status.Name}' owns the domain"), .. findings];
         }
         List<Finding> basics = [];
         if (status.LeaseMarginSeconds > 0)
@@ -43,7 +42,7 @@ static class PoolCheck
             basics.Add(status.LeaderName is { } spm ? Finding.Fine("SPM", spm) : Finding.Wrong("SPM", "none at the moment"));
         }
         var upgrades = (status.PendingUpgrades ?? []).Select(pending => Finding.Fine("upgrade", pending));
-        return [.. basics, .. findings, .. upgrades, await CountHostsAsync(node, status), .. advice];
+        return [.. basics, .. findings, .. upgrades, await CountHostsAsync(node, status)];
     }
 
     /// <summary>Scripts run the doctor to check one host, so the problems of the others and of backups are only notes.</summary>
@@ -95,21 +94,6 @@ static class PoolCheck
         catch (Refusal silent)
         {
             return Finding.Wrong("node", silent.Message);
-        }
-    }
-
-    /// <summary>This is only advice, because scripts may rely on short prefixes.</summary>
-    static async Task<Finding[]> ShortPrefixesAsync(NodeClient node)
-    {
-        try
-        {
-            return (await node.AskAsync(new GetDomainRequest())).Space.RefusesShortPrefixes == true ? []
-                : [Finding.Fine("names", "a name such as 'db01' that no disk has is taken as a UUID prefix. Recommended, unless your "
-                    + "scripts use such prefixes: spm domain set --short-prefixes refuse")];
-        }
-        catch (Refusal)
-        {
-            return [];
         }
     }
 }

@@ -22,10 +22,6 @@ static class SpaceVerb
                 + "one after the other, the larger applies; 0 for none",
         };
         var warn = new Option<string>("--warn") { Description = "warn when more than this percentage of the pool is allocated, e.g. 85%" };
-        var prefixes = new Option<string>("--short-prefixes")
-        {
-            Description = "allow or refuse: whether changes accept a UUID prefix shorter than 8 characters",
-        }.AcceptOnlyFromAmong("allow", "refuse");
         var takeover = CommonOptions.Takeover();
         var state = new Option<string>("--state") { Description = "active, or closed to new disks, imports and incoming moves" };
         var discard = new Option<string>("--discard") { Description = "on or off: discard the space that deletions and merges free" };
@@ -39,17 +35,15 @@ static class SpaceVerb
         {
             Description = "watchdog timeout in seconds; with --domain, while no node runs",
         };
-        var command = new Command("set", "Set the pool's state, its policies for space, UUID prefixes and takeover, or its timeouts.")
+        var command = new Command("set", "Set the pool's state, its policies for space and takeover, or its timeouts.")
         {
-            lun, url, sectorSize, json, wait, overcommit, reserve, warn, prefixes, takeover, state, discard, largest, subclusters,
-            io, watchdog,
+            lun, url, sectorSize, json, wait, overcommit, reserve, warn, takeover, state, discard, largest, subclusters, io, watchdog,
         };
         command.SetAction(async (parsed, stop) =>
         {
             var target = CommonOptions.Target(parsed, lun, url);
             var request = Read(parsed.GetValue(overcommit), parsed.GetValue(reserve), parsed.GetValue(warn)) with
             {
-                RefusesShortPrefixes = parsed.GetValue(prefixes) is { } rule ? rule == "refuse" : null,
                 Takeover = parsed.GetValue(takeover),
                 State = parsed.GetValue(state)?.Trim().ToLowerInvariant(),
                 Discard = Switch(parsed, discard),
@@ -119,7 +113,6 @@ static class SpaceVerb
         .. space.Subclusters == true ? (string[][])[["subclusters", "on for new overlays"]] : [],
         .. space.MaxDiskBytes is long largest and > DomainLimits.DefaultDiskLimitBytes
             ? (string[][])[["largest disk", SizeText.Format(largest)]] : [],
-        .. space.RefusesShortPrefixes == true ? (string[][])[["short prefixes", "refused"]] : [],
         .. space.Takeover is { } mode ? (string[][])[["takeover", $"{mode}: a silent SPM is deposed within seconds"]] : [],
         .. Rate(space),
     ];

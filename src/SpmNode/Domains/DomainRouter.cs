@@ -59,7 +59,7 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
         }
         if (scope is DomainScope.NewVolume created)
         {
-            await ShortPrefix.WarnAsync(command with { Parsed = routed }, created.Source ?? created.Parent);
+            await ShortPrefix.CheckAsync(command with { Parsed = routed }, created);
         }
         return await invoke(routed);
     }

@@ -5,45 +5,38 @@ using OvirtSpm.Workflows.Domains;
 namespace OvirtSpm.SpmNode.Domains;
 
 /// <summary>Applies <see cref="ShortPrefixRule"/> to the volumes that a command names, before the command turns them into UUIDs.</summary>
-/// <remarks>Scripts may rely on short prefixes, so they get a warning. On a terminal, a destructive command asks first.</remarks>
 static class ShortPrefix
 {
-    static readonly string[] destructive = ["delete", "forget", "merge", "collapse", "template", "set", "move", "revert"];
-
     /// <param name="command">The command, with its domain already chosen.</param>
-    /// <exception cref="Refusal">The rule refuses a name, or the user declined.</exception>
+    /// <exception cref="Refusal">The rule refuses a name.</exception>
     public static async Task CheckAsync(TypedCommand command, DomainScope.OfVolumes scope)
     {
         foreach (var typed in scope.Volumes.Where(ShortPrefixRule.MayBePrefix))
         {
-            if (await FindWarningAsync(command, typed.Trim(), scope.OnlyReads || scope.KeepsVolumes) is not { } warning || scope.OnlyReads)
+            if (await FindWarningAsync(command, typed.Trim(), scope.OnlyReads || scope.KeepsVolumes) is { } warning && !scope.OnlyReads)
             {
-                continue;
-            }
-            await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {warning}"));
-            var isDestructive = destructive.Contains(command.Parsed.CommandResult.Command.Name) || command.Has("--force");
-            if (isDestructive && !Console.IsInputRedirected && !Console.IsErrorRedirected && !Output.Confirm())
-            {
-                throw Refusal.Conflict("nothing was changed.");
+                await Console.Error.WriteLineAsync(PlainText.Line($"spm: warning: {warning}"));
             }
         }
     }
 
-    /// <summary>Warns of a prefix in the source of a new volume. The SPM decides whether it is accepted.</summary>
-    public static async Task WarnAsync(TypedCommand command, string? source)
+    /// <summary>Checks the parent or the source of a new volume.</summary>
+    public static async Task CheckAsync(TypedCommand command, DomainScope.NewVolume scope)
     {
-        if (!ShortPrefixRule.MayBePrefix(source))
+        if ((scope.Parent ?? scope.Source)?.Trim() is not { } word || !ShortPrefixRule.MayBePrefix(word))
         {
             return;
         }
         try
         {
-            if (await FindWarningAsync(command, source!.Trim(), onlyReads: true) is { } warning)
+            await using var pool = Open(command.Parsed);
+            var onlyReads = scope.Parent is null || await ShortPrefixRule.KeepsParentAsync(pool, word);
+            if (await FindWarningAsync(command, word, onlyReads) is { } warning)
             {
                 CommandContext.Note($"warning: {warning}");
             }
         }
-        catch (Refusal)
+        catch (Refusal other) when (other.Code is not (RefusalCode.Invalid or RefusalCode.NotFound))
         {
             // The creation reports its own errors.
         }

@@ -43,7 +43,7 @@ sealed class AttachPlan(
         ["domain", $"{choice.Name}: {kind.Name}, {options.Uuid ?? "new"}, on {options.Lun}"],
         ["address", options.Listen + (options.Listen == host.Home.Options.Listen ? ", through this host's gateway" : "")
             + (options.MessagesPort is > 0 and var port ? $"; messages between hosts on port {port}" : "")],
-        ["watchdog", watchdog.Words], .. preparation.Plan, ["settings", File],
+        ["watchdog", watchdog.Words], .. SetupPlan.RowsOf(wanted), .. preparation.Plan, ["settings", File],
         .. Restarted.Select(domain => new[] { "restart", $"the node of '{domain.Name}'; its guests keep running" }),
     ];
 
@@ -65,8 +65,8 @@ sealed class AttachPlan(
         SetupPlan.RefuseExisting(choice.Creates ? address.Given : null, "Omit --create to attach it");
         var kind = StorageKinds.Named(found?.Kind ?? choice.Kind, address.Given);
         var preparation = await kind.PrepareHostAsync(address.Given, address.SectorSize, choice.Creates);
-        var wanted = NewDomain.Default(
-            home.IoTimeoutSeconds > 0 ? home.IoTimeoutSeconds : 10,
+        var wanted = NewDomain.ForSite(
+            kind, home.IoTimeoutSeconds > 0 ? home.IoTimeoutSeconds : 10,
             home.Kind == "block" && kind.Name == "block" ? home.WatchdogTimeoutSeconds : null);
         var watchdog = choice.Config is not null && choice.Watchdog is null ? new(options.Watchdog, options.Watchdog)
             : !preparation.NeedsWatchdog ? new("none", "not needed")

@@ -10,7 +10,10 @@ static class AttachVerb
     {
         var name = new Argument<string>("name") { Description = "for commands and disk paths; use the same name on every host" };
         var lun = new Option<string>("--lun", "--domain") { Description = "the domain: " + CommonOptions.Place };
-        var create = new Option<bool>("--create") { Description = "create the domain first, with the timeouts of the home domain" };
+        var create = new Option<bool>("--create")
+        {
+            Description = "create the domain first, as 'spm init' does, with the timeouts of the home domain",
+        };
         var kind = new Option<string>("--kind") { Description = "with --create; file for a directory and block for a LUN by default" }
             .AcceptOnlyFromAmong([.. StorageKinds.All.Select(one => one.Name)]);
         var devices = CommonOptions.Devices("the domain's other LUNs; with --create and a local kind, its disk");

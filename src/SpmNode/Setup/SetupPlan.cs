@@ -14,24 +14,18 @@ namespace OvirtSpm.SpmNode.Setup;
 /// <param name="Config">The path of the settings file to write.</param>
 /// <param name="Takeover">The takeover mode of a new pool; null for quick on a LUN, and proven in a directory.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
-    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, string? Takeover = null)
-{
-    public bool IsOnLun => !Directory.Exists(Lun);
-
-    public bool IsQuickTakeover => Takeover is null ? IsOnLun : Takeover == "quick";
-}
+    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, string? Takeover = null);
 
 /// <summary>The steps that add this machine to a pool. They can be shown before they are performed.</summary>
-/// <param name="IsNew">The domain has yet to be created.</param>
+/// <param name="Wanted">The domain to create, or null if it exists.</param>
 sealed record SetupPlan(
-    SetupChoice Choice, HostPreparation Host, string Pool, bool IsNew, HostSettings Settings, string Watchdog, bool HasUnit)
+    SetupChoice Choice, HostPreparation Host, string Pool, NewDomain? Wanted, HostSettings Settings, string Watchdog, bool HasUnit)
 {
     public IReadOnlyList<string[]> Rows =>
     [
         ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
         ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
-        .. IsNew && Choice.IsOnLun ? (string[][])[["takeover", Takeover]] : [],
-        .. Host.Plan,
+        .. RowsOf(Wanted), .. Host.Plan,
         ["settings", Choice.Config],
         ["service", HasUnit ? "spm-node starts now and at every boot" : $"none for these settings: start the node with '{Start}'"],
     ];
@@ -39,26 +33,35 @@ sealed record SetupPlan(
     /// <summary>The command that starts a node with these settings.</summary>
     public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Shell.Word(Choice.Config)}")}";
 
-    string Takeover => Choice.IsQuickTakeover
-        ? "quick: a silent SPM is deposed within seconds ('--takeover proven' waits until it is proven dead)"
-        : "proven: a failed SPM is replaced once it is proven dead, and no disk grows meanwhile";
+    /// <summary>The settings that only a new domain on a LUN has.</summary>
+    public static string[][] RowsOf(NewDomain? wanted)
+    {
+        if (wanted is not { IsGuarded: true })
+        {
+            return [];
+        }
+        var takeover = wanted.IsQuickTakeover
+            ? "quick: a silent SPM is deposed within seconds ('spm domain set --takeover proven' waits until it is proven dead)"
+            : "proven: a failed SPM is replaced once it is proven dead, and no disk grows meanwhile";
+        return [["takeover", takeover], ["guard", "on: stock lvm2 refuses to change the volume group"]];
+    }
 
     /// <summary>Plans a new pool. Fails unless the LUN is empty or the directory has no domain.</summary>
     public static async Task<SetupPlan> FirstAsync(SetupChoice choice)
     {
         HostSettings.RefuseSecond(choice.Config);
         var kind = StorageKinds.Named(null, choice.Lun);
-        if (!choice.IsOnLun && choice.IsQuickTakeover)
+        var wanted = NewDomain.ForSite(kind, choice.IoTimeoutSeconds, choice.WatchdogTimeoutSeconds, choice.Takeover);
+        if (choice.Takeover == "quick" && !wanted.IsQuickTakeover)
         {
             throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
         }
         RefuseExisting(choice.Lun, $"'spm join --domain {Shell.Word(choice.Lun)}' adds this host to it");
         var host = await kind.PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: true);
-        var wanted = NewDomain.Default(choice.IoTimeoutSeconds, choice.WatchdogTimeoutSeconds);
         // The creation reports timeouts that are out of range.
         var timing = new LeaseTiming(
             TimeSpan.FromSeconds(Math.Max(1, wanted.IoTimeoutSeconds)), TimeSpan.FromSeconds(Math.Max(0, wanted.WatchdogTimeoutSeconds)));
-        return await OfAsync(choice, host, timing, $"new, on {host.Location}", isNew: true, () => Task.FromResult(OwnAddress.Choose()));
+        return await OfAsync(choice, host, timing, $"new, on {host.Location}", wanted, () => Task.FromResult(OwnAddress.Choose()));
     }
 
     /// <summary>Refuses a directory that already holds a domain, because with two its path would not identify either.</summary>
@@ -82,18 +85,16 @@ sealed record SetupPlan(
                 + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
         var prepared = await StorageKinds.Named(null, choice.Lun).PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: false);
         var pool = $"domain {domain.Uuid} on {choice.Lun}, {known}";
-        return await OfAsync(choice, prepared, domain.Timing, pool, isNew: false, () => AddressAsync(hosts));
+        return await OfAsync(choice, prepared, domain.Timing, pool, wanted: null, () => AddressAsync(hosts));
     }
 
     /// <summary>Creates the domain if it is new, prepares the host, writes the settings and starts the node's service, if any.</summary>
     public async Task DoAsync(Action<string> report)
     {
-        if (IsNew)
+        if (Wanted is not null)
         {
-            var created = await StorageKinds.Named(null, Host.Location).CreateAsync(
-                new DomainAddress(Host.Location, Choice.SectorSize),
-                NewDomain.Default(Choice.IoTimeoutSeconds, Choice.WatchdogTimeoutSeconds)
-                    with { IsQuickTakeover = Choice.IsQuickTakeover, RefusesShortPrefixes = true });
+            var address = new DomainAddress(Host.Location, Choice.SectorSize);
+            var created = await StorageKinds.Named(null, Host.Location).CreateAsync(address, Wanted);
             report($"created domain {created.Domain}");
         }
         try
@@ -101,7 +102,7 @@ sealed record SetupPlan(
             Host.Apply();
             Settings.Write(Choice.Config);
         }
-        catch (Exception failed) when (IsNew && failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (Wanted is not null && failed is Refusal or IOException or UnauthorizedAccessException)
         {
             throw new Refusal((failed as Refusal)?.Code ?? RefusalCode.Unavailable, $"{failed.Message} The domain has been created, so "
                 + $"do not repeat 'spm init'. Correct the cause, then run 'spm join --domain {Shell.Word(Host.Location)}' instead.");
@@ -115,7 +116,8 @@ sealed record SetupPlan(
     }
 
     static async Task<SetupPlan> OfAsync(
-        SetupChoice choice, HostPreparation host, LeaseTiming timing, string pool, bool isNew, Func<Task<System.Net.IPAddress>> address)
+        SetupChoice choice, HostPreparation host, LeaseTiming timing, string pool, NewDomain? wanted,
+        Func<Task<System.Net.IPAddress>> address)
     {
         if (HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
         {
@@ -123,7 +125,7 @@ sealed record SetupPlan(
         }
         var (watchdog, words) = ChooseWatchdog(choice.Watchdog, host, timing);
         var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
-        return new SetupPlan(choice, host, pool, isNew, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
+        return new SetupPlan(choice, host, pool, wanted, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
     }
 
     static (string Setting, string Words) ChooseWatchdog(string? chosen, HostPreparation host, LeaseTiming timing)

@@ -74,10 +74,7 @@ sealed class DirectoryKind : IStorageKind
         var path = await CreateAsync(where, new FileDomainOptions(
             wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds,
             wanted.Typed.Contains("--watchdog-timeout") ? wanted.WatchdogTimeoutSeconds : 0,
-            address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source)
-        {
-            RefusesShortPrefixes = wanted.RefusesShortPrefixes,
-        });
+            address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source));
         await using var made = new DirectoryPlace(path).OpenReader();
         return await made.AskAsync(new GetDomainRequest());
     }

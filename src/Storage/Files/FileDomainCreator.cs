@@ -8,10 +8,7 @@ namespace OvirtSpm.Storage.Files;
 /// <param name="Source">The mount source, which is recorded as oVirt's REMOTE_PATH.</param>
 sealed record FileDomainOptions(
     Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512,
-    string Type = "LOCALFS", string Source = "")
-{
-    public bool RefusesShortPrefixes { get; init; }
-}
+    string Type = "LOCALFS", string Source = "");
 
 /// <summary>
 /// Creates a domain as one subdirectory, which appears atomically when it is complete. The parent may have other contents.
@@ -69,8 +66,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
 
     /// <summary>The initial contents of <c>spm.conf</c>.</summary>
     public static PoolSettings SettingsOf(FileDomainOptions options) => new(
-        new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false),
-        SpaceTags.Default with { RefusesShortPrefixes = options.RefusesShortPrefixes });
+        new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, NotForOvirt: false), SpaceTags.Default);
 
     async Task FormatAsync(string draft, FileDomainOptions options)
     {

@@ -117,7 +117,7 @@ public sealed class AdmissionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_former_name_is_never_a_prefix_and_other_short_prefixes_follow_the_rule_of_the_domain()
+    public async Task A_former_name_is_never_a_prefix_and_a_change_needs_a_prefix_of_eight_digits()
     {
         await pool.AskAsync(Creation("payroll") with { Volume = Payroll });
         await pool.AskAsync(Creation("db01"));
@@ -128,17 +128,15 @@ public sealed class AdmissionTests : IAsyncLifetime
         Assert.Equal(deleted.Volume, (await pool.AskAsync(deletion)).Volume);
         Assert.Equal(deleted.Volume, (await pool.AskAsync(deletion with { Volume = $"{Guid.NewGuid()}" })).Volume);
         Assert.Equal(RefusalCode.NotFound, (await RefusalOfAsync(pool.AskAsync(new DeleteVolumeRequest("db01"))))?.Code);
-        Assert.Equal(Payroll, (await pool.AskAsync(new VolumeChange.Rename("wages") { Volume = "db01c" })).Volume);
-        await pool.AskAsync(new SpaceRequest(RefusesShortPrefixes: true));
+        Assert.Equal(RefusalCode.Invalid, (await RefusalOfAsync(pool.AskAsync(new VolumeChange.Rename("x") { Volume = "db01c" })))?.Code);
         Assert.Equal(RefusalCode.Invalid, (await RefusalOfAsync(pool.AskAsync(new DeleteVolumeRequest("db01c"))))?.Code);
         Assert.Equal(Payroll, (await pool.AskAsync(new DeleteVolumeRequest(Payroll[..8]))).Volume);
     }
 
     [Fact]
-    public async Task A_domain_that_refuses_short_prefixes_accepts_one_for_a_source_that_does_not_change()
+    public async Task A_short_prefix_is_accepted_for_a_source_that_does_not_change()
     {
         await pool.AskAsync(Creation("payroll") with { Volume = Payroll });
-        await pool.AskAsync(new SpaceRequest(RefusesShortPrefixes: true));
 
         await pool.AskAsync(Creation("copy") with { Source = "db01" });
         Assert.Equal(RefusalCode.Invalid, (await RefusalOfAsync(pool.AskAsync(Creation("overlay") with { Parent = "db01" })))?.Code);

@@ -73,15 +73,42 @@ public sealed class CliDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task A_short_prefix_deletes_for_a_script_unless_the_domain_refuses_it_and_an_option_is_no_name()
+    public async Task A_short_prefix_deletes_nothing_and_an_option_is_no_name()
     {
         await CreateAsync();
         (await RunAsync("volume", "rename", "db", "-f")).Misused("has no option '-f'");
         (await RunAsync("snapshot", "create", "db", "--nmae")).Misused("has no option '--nmae'", "Did you mean '--name'?");
-        await SpmAsync("domain", "set", "--short-prefixes", "refuse");
         (await RunAsync("volume", "delete", "db01")).Misused("no volume has the alias 'db01'", Disk);
-        await SpmAsync("domain", "set", "--short-prefixes", "allow");
-        Assert.Equal(Disk, (await SpmAsync("volume", "delete", "db01")).GetProperty("volume").GetString());
+        (await RunAsync("volume", "create", "--parent", "db01")).Misused("no volume has the alias 'db01'", Disk);
+        Assert.Equal(Disk, (await SpmAsync("volume", "delete", Disk[..8])).GetProperty("volume").GetString());
+    }
+
+    [Fact]
+    public async Task An_export_is_private_in_each_format_and_also_when_it_replaces_a_file()
+    {
+        await CreateAsync();
+        await File.WriteAllTextAsync(files.PathOf("out.raw"), "older", TestContext.Current.CancellationToken);
+        foreach (var format in new[] { "raw", "qcow2", "vmdk", "vhd" })
+        {
+            await SpmAsync("disk", "export", "db", files.PathOf($"out.{format}"), "--format", format, "--force");
+
+            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(files.PathOf($"out.{format}")));
+        }
+    }
+
+    [Fact]
+    public async Task A_template_is_refused_under_a_name_in_use_unless_the_command_repeats_its_uuid()
+    {
+        await CreateAsync();
+        await File.WriteAllBytesAsync(files.PathOf("cloud"), new byte[1 << 20], TestContext.Current.CancellationToken);
+        string[] add = ["template", "add", files.PathOf("cloud"), "--format", "raw", "--alias", "cloud"];
+        var uuid = $"{Guid.NewGuid()}";
+        await SpmAsync([.. add, "--uuid", uuid]);
+
+        (await RunAsync(add)).Refused("a template named 'cloud' already exists", "--uuid");
+
+        await SpmAsync([.. add, "--uuid", uuid]);
+        await SpmAsync("disk", "create", "web", "--template", "cloud");
     }
 
     [Fact]

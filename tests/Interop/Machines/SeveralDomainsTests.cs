@@ -54,7 +54,6 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             done
             truncate -s 12G {folder}/main/lun {folder}/second/lun
             spm init --domain {folder}/main/lun --io-timeout 2 --watchdog-timeout 0 --watchdog none --yes
-            spm domain info --domain {folder}/main/lun --json | grep refusesShortPrefixes
             spm domain attach second --domain {folder}/second/lun --create --yes
             spm domain attach nas --domain {folder}/nas --create --yes
             """);
@@ -103,10 +102,11 @@ public sealed class SeveralDomainsTests : IAsyncLifetime
             cd {folder}; mkdir nas fast; truncate -s 14G big; truncate -s 10G small; truncate -s 1G disk
             mkfs.btrfs -q disk; mount -o loop disk fast
             spm init --domain nas --io-timeout 2 --yes
-            spm domain info --domain ./nas --json | grep refusesShortPrefixes
             spm domain attach Big --domain ./big --create --watchdog none --yes
             spm domain attach small --domain ./small --create --yes
             spm domain attach fast --domain ./fast --create --kind btrfs --yes
+            spm domain guard show --domain ./small | grep '^guard  *on$'
+            spm domain info --domain ./small | grep '^takeover  *quick'
             cp --sparse=always big snapshot
             """);
         await b.DoAsync($"spm join --domain {folder}/nas --yes; spm domain attach big --domain {folder}/big --watchdog none --yes");

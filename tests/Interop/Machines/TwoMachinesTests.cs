@@ -40,6 +40,7 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
         var plan = (await hosta.TypeAsync(commands[0] + " --io-timeout 1 --watchdog-timeout 0 --yes")).Succeeded().Output;
         Assert.Contains("Start the node: spm node", plan, StringComparison.Ordinal);
         Assert.Matches("takeover +quick", plan);
+        Assert.Matches("guard +on", (await hosta.TypeAsync($"spm domain guard show --domain {lun.Path}")).Succeeded().Output);
         await hosta.StartNodeAsync("spm node");
         Assert.DoesNotContain("takeover", (await hostb.TypeAsync(commands[1] + " --yes")).Succeeded().Output, StringComparison.Ordinal);
         await hostb.StartNodeAsync("spm node");
@@ -76,6 +77,7 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
             var laptop = $"SPM_URL={other} SPM_TOKEN={token} spm volume";
             (await machine.TypeAsync($"{laptop} import /run/disk --format raw --alias laptop && {laptop} export laptop /run/laptop --format raw && cmp /run/disk /run/laptop && rm /run/laptop && {laptop} delete laptop")).Succeeded();
         }
+        await PasteAddressesAsync(token);
     }
 
     /// Every host told the others http://127.0.0.1:7400: its own guests got no space, and nothing said why.
@@ -97,6 +99,25 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
         (await hostb.TypeAsync($"spm volume create --size 1G {Local}")).Refused("the SPM, 'hosta' (host id 1)", "--listen ADDRESS:7400");
         (await hostb.TypeAsync($"spm volume activate db {Local}")).Succeeded();
         (await hostb.TypeAsync($"spm volume extend db 512M {Local}")).Refused("the SPM, 'hosta' (host id 1)", "--listen ADDRESS:7400");
+    }
+
+    /// <summary>The addresses that a host prints have TLS, and work in <c>--url</c> and in curl.</summary>
+    async Task PasteAddressesAsync(string token)
+    {
+        foreach (var command in new[] { "spm host list", "spm host list --json", "spm status", "spm status --json --on hostb" })
+        {
+            var printed = (await hosta.TypeAsync(command)).Succeeded().Output;
+            Assert.Contains("https://", printed, StringComparison.Ordinal);
+            Assert.DoesNotContain("http://", printed, StringComparison.Ordinal);
+        }
+        var url = (await hosta.TypeAsync("spm status --json")).Succeeded().Json.GetProperty("url").GetString();
+        (await hosta.TypeAsync($"spm volume export from-hosta /run/pasted --format raw --url {url} && cmp /run/disk /run/pasted"))
+            .Succeeded();
+        (await hostb.TypeAsync($"spm status --url {url}")).Refused("SPM_TOKEN");
+        (await hostb.TypeAsync($"SPM_TOKEN={token} spm status --url {url} && spm access ca >/run/ca")).Succeeded();
+        var listed = await hostb.TypeAsync($"curl -fsS --noproxy '*' --cacert /run/ca -H 'Authorization: Bearer {token}' {url}/v1/hosts");
+        Assert.All(listed.Succeeded().Json.EnumerateArray(),
+            host => Assert.StartsWith("https://", host.GetProperty("url").GetString(), StringComparison.Ordinal));
     }
 
     /// <summary>The first block of "A pool on your own hosts", with this test's LUN.</summary>

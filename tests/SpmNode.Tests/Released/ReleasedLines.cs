@@ -5,7 +5,8 @@ static class ReleasedLines
 {
     public static IReadOnlyList<string> Of(string file)
     {
-        var lines = File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Fixtures", "released", file)).Where(line => line.Length > 0).ToList();
+        static string[] Read(string name) => File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Fixtures", "released", name));
+        var lines = Read(file).Except(Read("withdrawn.txt")).Where(line => line.Length > 0).ToList();
         Assert.NotEmpty(lines);
         return lines;
     }

@@ -5,12 +5,11 @@ namespace OvirtSpm.Workflows.Tests.Disks;
 public sealed class ShortPrefixRouteTests
 {
     [Fact]
-    public async Task A_domain_that_refuses_short_prefixes_warns_of_reads_and_copies_and_refuses_changes()
+    public async Task A_short_prefix_gets_a_warning_for_reads_and_copies_and_is_refused_for_changes()
     {
         await using var node = await TestNode.StartAsync();
         using var http = new HttpClient();
         await node.AskAsync(new CreateVolumeRequest("06c3fe16-0000-4000-8000-000000000000", null, 8 << 20, "cow", "db"));
-        await node.AskAsync(new SpaceRequest(RefusesShortPrefixes: true));
 
         await ExpectAsync(true, "GET", "disks/06c3fe");
         await ExpectAsync(true, "GET", "attachments/06c3fe");
@@ -25,6 +24,14 @@ public sealed class ShortPrefixRouteTests
         await ExpectAsync(false, "POST", "volumes/06c3fe/activate");
         await ExpectAsync(false, "POST", "volumes/06c3fe/deactivate?force=true");
         await ExpectAsync(false, "DELETE", "volumes/06c3fe");
+        await ExpectAsync(false, "DELETE", "disks/06C3FE1");
+        await ExpectAsync(false, "POST", "volumes", $$"""{"volume":"{{Guid.NewGuid()}}","format":"cow","parent":"06c3fe"}""");
+        await ExpectAsync(false, "POST", "uploads",
+            $$$"""{"sizeBytes":1,"volume":{"volume":"{{{Guid.NewGuid()}}}","format":"cow","replaces":"06c3fe"}}""");
+        await ExpectAsync(false, "POST", "libvirt/disks", """{"domain":"web","disk":"06c3fe"}""");
+        await ExpectAsync(false, "POST", "libvirt/removals", """{"domain":"web","disk":"06c3fe"}""");
+        await ExpectAsync(false, "POST", "libvirt/imports", """{"domain":"web","step":"define","volumes":{"vda":"06c3fe"}}""");
+        await ExpectAsync(false, "POST", "libvirt/moves", """{"disk":"06c3fe"}""");
 
         async Task ExpectAsync(bool isAccepted, string method, string route, string body = "{}")
         {

@@ -3,8 +3,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// <summary>Guards a domain with an LVM system ID, so that stock lvm2 on any host treats the volume group as foreign.</summary>
 /// <remarks>
 /// ovirt-spm accesses the metadata natively, under its fence, so no host needs to have that ID. The lists below were measured with lvm2
-/// 2.03.16; see <c>LvmGuardTests</c>. The guard is off by default, because <c>vgs</c> then shows the group only with <c>--foreign</c>, and
-/// oVirt does not find it.
+/// 2.03.16; see <c>LvmGuardTests</c>. <c>vgs</c> shows a guarded group only with <c>--foreign</c>, and oVirt does not find it.
 /// </remarks>
 static class DomainGuard
 {
@@ -27,7 +26,9 @@ static class DomainGuard
         "any command on a host whose lvm.conf lists the id in local/extra_system_ids",
     ];
 
-    public static string SystemIdOf(StorageDomain domain) => Prefix + domain.Uuid;
+    public static string SystemIdOf(StorageDomain domain) => SystemIdOf(domain.Uuid);
+
+    public static string SystemIdOf(Guid domain) => Prefix + domain;
 
     public static GuardReply Describe(StorageDomain domain, VolumeGroup group, bool changed = false)
     {

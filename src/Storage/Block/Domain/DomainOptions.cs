@@ -18,7 +18,8 @@ sealed record DomainOptions(
 
     public bool IsQuickTakeover { get; init; }
 
-    public bool RefusesShortPrefixes { get; init; }
+    /// <summary>See <see cref="DomainGuard"/>.</summary>
+    public bool IsGuarded { get; init; }
 
     /// <summary>The size of each metadata area. Tests reduce it, for example so that the ring buffer wraps.</summary>
     public long MetadataAreaBytes { get; init; } = DomainLimits.MetadataAreaBytes;

@@ -242,10 +242,11 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         };
         var foreignToOvirt = lun.SectorSize != 512 || options.ExtentSizeBytes != DomainLimits.ExtentBytes;
         var pool = new PoolTags(0, options.IoTimeoutSeconds, options.WatchdogTimeoutSeconds, foreignToOvirt);
-        var rules = SpaceTags.Default with
+        var rules = SpaceTags.Default with { IsQuickTakeover = options.IsQuickTakeover };
+        if (options.IsGuarded && draft.SetSystemId(DomainGuard.SystemIdOf(options.Domain)) is EditOutcome.Refused unguarded)
         {
-            IsQuickTakeover = options.IsQuickTakeover, RefusesShortPrefixes = options.RefusesShortPrefixes,
-        };
+            return unguarded;
+        }
         var ready = draft.ChangeVgTags(
             [DomainTag.Unready], [DomainTag.Ready, .. metadata.ToTags(), .. pool.ToTagsWithoutEpoch(), .. rules.ToTags()]);
         foreach (var (device, made) in others)
