@@ -180,7 +180,7 @@ sealed class HostRecognition(HostClaim claim)
         return new Verdict(hostId, warnings);
     }
 
-    static string Describe(HostTrace trace) => $"{KnownHost.Label(trace.Id, trace.Record!.Name)} at {trace.Record.Url}";
+    string Describe(HostTrace trace) => $"{KnownHost.Label(trace.Id, trace.Record!.Name)} at {claim.Self.Show(trace.Record.Url)}";
 
     static string RestoreCommand(HostTrace trace) => $"'echo {trace.Record!.MachineId:N} > /etc/machine-id'";
 }
