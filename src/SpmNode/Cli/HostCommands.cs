@@ -27,7 +27,9 @@ static class HostCommands
         list.SetAction(async parsed =>
         {
             await using var node = At(parsed);
-            var hosts = await node.HostsAsync();
+            // Every address agrees with the column TLS, also a loopback address and one that a node of version 1.4.0 reports.
+            var hosts = (await node.HostsAsync())
+                .Select(h => h is { RequiresTls: true, Url: { } plain } ? h with { Url = ShownAddress.WithTls(plain) } : h).ToList();
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(hosts);

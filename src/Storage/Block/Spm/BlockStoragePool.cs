@@ -207,6 +207,6 @@ sealed class BlockStoragePool : LeadingPool
             : null;
 
     async Task<string> HostNameAsync(int hostId) => await membership.ReadRecordAsync(hostId) is { } record
-        ? $"'{record.Name}' (host id {hostId}{(record.Url.Length > 0 ? ", " + record.Url : "")})"
+        ? $"'{record.Name}' (host id {hostId}{(record.Url.Length > 0 ? ", " + membership.Identity.Show(record.Url) : "")})"
         : $"host id {hostId}";
 }

@@ -165,7 +165,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         RefuseUnlessExpired(host, isOff);
         if (await fence.ProbeAsync(host.Record!) == HostSign.Answers)
         {
-            throw Refusal.Conflict($"{host} is not fenced: its machine answers at {host.Record!.Url}, so its guests may be running.");
+            throw Refusal.Conflict($"{host} is not fenced: its machine answers at {membership.Identity.Show(host.Record!.Url)}, "
+                + "so its guests may be running.");
         }
         if (!await membership.IsUnchangedAsync(host.View))
         {
@@ -256,7 +257,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         var silence = (before?.OwnerGeneration, before?.Timestamp) == (host.View.Generation, host.View.Timestamp)
             ? Now - host.View.Since : TimeSpan.Zero;
         await Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
-        var sign = await fence.ProbeAsync(host.Record!) != HostSign.Silent ? $"its machine still answers at {host.Record!.Url}"
+        var sign = await fence.ProbeAsync(host.Record!) != HostSign.Silent
+            ? $"its machine still answers at {membership.Identity.Show(host.Record!.Url)}"
             : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
         if (sign is not null)
         {
