@@ -95,6 +95,15 @@ sealed class SocketClients : INbdClients, IDisposable
         }
     }
 
+    /// <summary>Whether the process is connected, or was when the previous server stopped.</summary>
+    public bool Has(int process)
+    {
+        lock (guard)
+        {
+            return clients.GetValueOrDefault(process) is { HasExited: false };
+        }
+    }
+
     public bool IsReader(int process)
     {
         lock (guard)

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using OvirtSpm.Linux.Processes;
 using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Linux;
@@ -10,6 +11,10 @@ sealed class UnixQmpTransport(string path) : IQmpTransport
 
     public async ValueTask<Stream> ConnectAsync(CancellationToken stop)
     {
+        if (GuestSocket.IsMonitor(path))
+        {
+            GuestSocket.TryReserve(path);
+        }
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {

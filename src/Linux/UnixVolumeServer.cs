@@ -21,6 +21,9 @@ sealed class UnixVolumeServer : IVolumeServer
     /// <summary>The group that may open the sockets; if null, only this user may.</summary>
     public SocketGroup? Guests { get; init; }
 
+    /// <summary>Decides by a socket's path and a process id whether a new client may connect.</summary>
+    public Func<string, int, bool>? Accepts { get; init; }
+
     /// <summary>Each connection gets a thread with an io_uring.</summary>
     public bool UsesRings { get; init; }
 
@@ -32,7 +35,12 @@ sealed class UnixVolumeServer : IVolumeServer
     public IServedVolume Serve(string socketPath, INbdExport export)
     {
         var clients = KeepsClients ? new SocketClients(socketPath, Log) : null;
-        var own = options with { Clients = clients, Admit = Guests is null ? null : Guests.AdmitTo, StreamOf = StreamOf, Logger = Log };
+        var own = options with
+        {
+            Clients = clients, Admit = Guests is null ? null : Guests.AdmitTo, StreamOf = StreamOf, Logger = Log,
+            // G11: a recorded client returns after a restart of the node, also to a scratch volume whose grant has ended.
+            Accepts = process => Accepts is null || clients?.Has(process) == true || Accepts(socketPath, process),
+        };
         return new Served(NbdServer.Start(socketPath, export, own), clients);
     }
 

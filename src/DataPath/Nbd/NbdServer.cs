@@ -244,6 +244,14 @@ public sealed class NbdServer : IAsyncDisposable
 
     void AddClient(Socket socket)
     {
+        var process = NbdPeer.ProcessOf(socket);
+        if (!options.Accepts(process))
+        {
+            options.Logger.LogWarning("Process {Process} was refused: {Path} is not a disk of its guest.", process, SocketPath);
+            socket.Dispose();
+            return;
+        }
+
         lock (guard)
         {
             if (clients.Count >= options.ConnectionsMax)
@@ -256,7 +264,7 @@ public sealed class NbdServer : IAsyncDisposable
             // Lets a large read reply go out in one call, without waiting for the client repeatedly. The kernel caps the size at wmem_max.
             socket.SendBufferSize = SendBufferBytes;
             var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var client = new Client(socket, options.StreamOf(socket), ended.Task, NbdPeer.ProcessOf(socket));
+            var client = new Client(socket, options.StreamOf(socket), ended.Task, process);
             var connection = new NbdConnection(client.Stream, export, options, orphans)
             {
                 ClaimWriting = () => options.Clients?.ClaimWriting(client.Process) ?? true,

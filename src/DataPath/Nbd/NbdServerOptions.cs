@@ -34,6 +34,9 @@ public sealed record NbdServerOptions
     /// <summary>Grants other users access to the socket. Called with its temporary path, before it is renamed into place.</summary>
     public Action<string>? Admit { get; init; }
 
+    /// <summary>Decides by its id whether a process may connect. The id is 0 for a process that the server cannot see.</summary>
+    public Func<int, bool> Accepts { get; init; } = _ => true;
+
     /// <summary>If this is null, every client may write.</summary>
     public INbdClients? Clients { get; init; }
 

@@ -41,6 +41,7 @@ sealed class DiskImports(AttachmentService disks, DiskElements elements, GuestAt
 
     async Task MirrorAsync(DomainXml domain, List<(DomainDisk Disk, VolumeInfo Top)> pairs, IReadOnlyList<VolumeInfo> all)
     {
+        using var grants = new SocketGrants(domain.Uuid);
         foreach (var (disk, top) in pairs)
         {
             // A running disk keeps its cache mode, and the page cache would hide from QEMU that a mapped volume is full.
@@ -52,6 +53,7 @@ sealed class DiskImports(AttachmentService disks, DiskElements elements, GuestAt
             if (layer.IsSocket)
             {
                 host.QemuAccess.Admit(layer);
+                grants.Add(layer);
             }
             var copy = LibvirtDisk.Target(layer.IsSocket ? layer : layer with { Path = host.Links.PathOf(link) });
             await host.Libvirt.MirrorAsync(domain.Uuid, disk.Target, copy);

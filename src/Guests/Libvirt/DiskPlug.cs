@@ -152,11 +152,13 @@ sealed class DiskPlug(
         var before = disks.List.All;
         var attachment = await attachments.AttachAsync(live, verified[0], all, isIncoming: false);
         var isNew = !before.Exists(one => !one.HasEnded && one.Key == attachment.Key);
+        using var grants = new SocketGrants(live.Uuid);
         try
         {
+            verified[0].Chain.Select(host.Volumes.Present).ToList().ForEach(grants.Add);
             await ChangeAsync(live, DomainPart.Running, plugged, element);
         }
-        catch (Refusal) when (isNew)
+        catch (Exception failed) when (isNew && failed is (Refusal or IOException))
         {
             await managed.ReleaseAsync([attachment]);
             throw;

@@ -29,7 +29,8 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
     ];
 
     /// <summary>The pool's disks that lack the <see cref="ErrorPolicy"/>.</summary>
-    public List<PoolDisk> WithoutErrorPolicy(DomainXml domain) => [.. Of(domain).Where(disk => ErrorPolicy.NeedsCorrection(disk.Xml))];
+    public List<PoolDisk> WithoutErrorPolicy(DomainXml domain) =>
+        [.. Of(domain with { Disks = [.. domain.Disks.Where(ErrorPolicy.NeedsCorrection)] })];
 
     /// <returns>The domain's first element that stands for this volume.</returns>
     public PoolDisk? Find(DomainXml domain, VolumeInfo top, DiskMap disks) =>

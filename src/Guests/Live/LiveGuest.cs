@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
@@ -92,6 +93,21 @@ sealed class LiveGuest(LiveHost host, WatchGuestRequest asked, GuestWatch watch,
             host.QemuAccess.Admit(layer);
         }
         return layer;
+    }
+
+    /// <summary>G11: begins the grants for the sockets that a task adds to the guest.</summary>
+    public async Task<SocketGrants> BeginGrantsAsync() => new(LibvirtDomain ?? await OwnerOfNodesAsync());
+
+    /// <summary>G11: libvirt gives each guest a directory that no other guest may change, and stores its master key there.</summary>
+    /// <returns>Null if libvirt has not started this QEMU.</returns>
+    public async Task<string?> PrivateDirectoryAsync()
+    {
+        if ((LibvirtDomain ?? await OwnerOfNodesAsync()) is null)
+        {
+            return null;
+        }
+        var key = await orders.RunAsync("qom-get", new { Path = "/objects/masterKey0", Property = "file" });
+        return Path.GetDirectoryName(key.GetString());
     }
 
     /// <summary>Lets QEMU reopen the top of a disk read-only, as it does at a snapshot.</summary>

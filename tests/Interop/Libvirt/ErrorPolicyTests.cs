@@ -37,4 +37,22 @@ public sealed class ErrorPolicyTests
         await b.UntilAsync("the node watches the guest", "spm guest list | grep -q running");
         await b.DoAsync($"virsh save vm /run/guest/saved; virsh restore /run/guest/saved; virsh dumpxml vm | {Stops}");
     }
+
+    [Fact]
+    public async Task A_registered_guest_starts_at_boot_although_its_definition_lacked_the_policy()
+    {
+        await using var pool = await LibvirtPool.StartAsync("file");
+        var a = pool.A;
+        await a.DoAsync($"""
+            spm disk create db 16M; {IdleGuest.Install} --name vm --disk $(spm disk info db --print virt-install),bus=virtio
+            virsh destroy vm; spm guest register vm; virsh autostart vm
+            """);
+        await a.KillAsync("libvirtd", "TERM");
+        await a.DoAsync("rm -rf /run/libvirt; sed -i \"s/ error_policy='stop'//\" /etc/libvirt/qemu/vm.xml");
+
+        await a.StartLibvirtAsync();
+
+        await a.WatchesAsync();
+        await a.DoAsync($"virsh dumpxml vm | {Stops}");
+    }
 }

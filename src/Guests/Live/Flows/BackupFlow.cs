@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>
@@ -33,12 +35,14 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, ScratchIds.Next(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
 
+        using var grants = await guest.BeginGrantsAsync();
         foreach (var (number, disk) in disks.Index())
         {
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
             // libvirt does not know the scratch volume, so it gives QEMU no access to a block device for it.
             var route = guest.LibvirtDomain is null ? DataRoute.Default : DataRoute.Socket;
             var scratch = guest.Admit(await Host.Volumes.OpenAsync(layers[number].Volume, route), isKnown: false);
+            grants.Add(scratch);
             await guest.Orders.RunAsync("blockdev-add", QemuDisk.Node(scratch, NameOf(number), isStaged ? null : disk.Image.Node));
         }
         guest.Watch.PollNow();
@@ -131,7 +135,8 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// <returns>The server's socket, in a directory where QEMU is known to be able to create one.</returns>
     async Task<string> StartServerAsync(LiveGuest guest)
     {
-        var socket = (guest.LibvirtDomain is { } domain ? $"/var/lib/libvirt/qemu/{domain}.spm" : guest.Asked.Qmp) + ".nbd";
+        var directory = await guest.PrivateDirectoryAsync();
+        var socket = directory is null ? $"{guest.Asked.Qmp}.nbd" : $"{directory}/spm.nbd";
         if (new FileInfo(socket) is { Exists: true, Length: > 0 })
         {
             // QEMU would delete the file. A stale socket from a killed QEMU has length 0, and may be replaced.
@@ -141,7 +146,6 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         try
         {
             await guest.Orders.RunAsync("nbd-server-start", new { Addr = new { Type = "unix", Data = new { Path = socket } } });
-            return socket;
         }
         catch (QmpCommandException refused)
         {
@@ -149,6 +153,12 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             throw Refusal.Conflict(
                 $"{refused.Message}. QEMU has only one NBD server: if another program started it, specify its socket with --socket.");
         }
+        // G11: nothing is exported yet, but a client that came before the change of the owner could wait for the export.
+        if (directory is not null && GuestSocket.TryReserve(socket) && GuestSocket.HasClients(socket))
+        {
+            throw Refusal.Conflict($"the backup was not started: another process has connected to {socket}. Try again.");
+        }
+        return socket;
     }
 
     /// <returns>False if the task was cancelled.</returns>

@@ -68,6 +68,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                     { IsFile = at.IsFile, CapacityBytes = volume.Slot.CapacityBytes }),
         ];
         var control = await guest.ControlAsync(Work);
+        using var grants = await guest.BeginGrantsAsync();
+        Array.ForEach(layers, grants.Add);
         await control.MirrorAsync(Work, disk, [.. layers.Select(layer => guest.Admit(layer))], move.BytesPerSecond);
     }
 

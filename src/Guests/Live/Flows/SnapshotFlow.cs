@@ -24,13 +24,16 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         await Host.AskSpmAsync(Work, new LiveStep.Overlays(snapshot.Name, layers));
 
         List<(LiveDisk, DiskLayer)> overlays = [];
+        using var grants = await guest.BeginGrantsAsync();
         foreach (var (disk, layer) in disks.Zip(layers))
         {
             guest.Readmit(disk);
             await Checkpoints.RemoveBrokenAsync(guest.Orders, disk.Image);
             // libvirt opens the overlay with the disk's cache mode, which on a socket need not be the one that a map requires.
             var route = guest.LibvirtDomain is not null && Host.Volumes.Present(disk.Top).IsSocket ? DataRoute.Socket : DataRoute.Default;
-            overlays.Add((disk, guest.Admit(await Host.Volumes.OpenAsync(layer.Volume, route))));
+            var overlay = guest.Admit(await Host.Volumes.OpenAsync(layer.Volume, route));
+            grants.Add(overlay);
+            overlays.Add((disk, overlay));
         }
         var control = await guest.ControlAsync(Work);
         var take = await control.PrepareOverlaysAsync(Work, overlays);

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.Linux.Processes;
@@ -60,6 +61,8 @@ sealed class GuestPath
     public UnixVolumeServer Server(SocketGroup? guests) => new()
     {
         Log = log,
+        // Only root can read what libvirt has recorded about its guests.
+        Accepts = Environment.IsPrivilegedProcess ? new GuestSockets(root: "").Accepts : null,
         KeepsClients = true, Guests = guests, UsesRings = noRings is null, NoRing = why => log.Warn($"one guest's disk is served by threads, which is slower: {why}"),
     };
 }

@@ -7,13 +7,7 @@ exec 2>&1
 # shellcheck source=tests/Interop/Libvirt/Kernels/hosts.sh
 . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/hosts.sh"
 
-start_alone "$1" lsm=apparmor
-sed -i 's/security_driver = "none"/security_driver = "apparmor"/' prepare
-on host1 "cp -a '$SPM_UML'/apparmor/etc/apparmor{,.d} /etc; cp '$SPM_UML/apparmor/sbin/apparmor_parser' /usr/sbin
-    cp -a '$SPM_UML/apparmor/usr/share/apparmor-features' /usr/share"
-on host1 'mount -t securityfs none /sys/kernel/security; cd /etc/apparmor.d; mkdir -p local/abstractions
-    touch local/{abstractions/libvirt-qemu,usr.lib.libvirt.virt-aa-helper,usr.sbin.libvirtd}
-    apparmor_parser --replace --skip-cache usr.lib.libvirt.virt-aa-helper usr.sbin.libvirtd'
+start_confined "$1"
 on host1 '. /outside/prepare; mkfs.ext4 -q /dev/mapper/WWID; mkdir /nas; mount /dev/mapper/WWID /nas; mkdir /nas/pool'
 echo '{"lun":"/nas/pool","hostId":1,"messages":"http","sleep":"none","warmUp":false}' >node.json
 on host1 'spm domain create --kind file --domain /nas/pool --io-timeout 10 >/dev/null; cp node.json /etc/spm

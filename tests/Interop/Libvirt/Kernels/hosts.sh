@@ -3,6 +3,7 @@
 # the directory /backup, and the current directory as /outside. The caller provides a network namespace and a process namespace.
 #   start_hosts PROGRAM     boots host1 and host2, whose command `spm` is that program
 #   start_alone PROGRAM KERNEL-OPTION...     boots only host1, without a network, and leaves the script 'prepare' to the caller
+#   start_confined PROGRAM  the same, with Debian's AppArmor profiles for libvirt enforced
 #   on HOST COMMAND         runs a command as root, logs it, and leaves its output in `output`; a failure stops the script
 #   await HOST CONDITION    polls until a command succeeds
 #   power_off HOST
@@ -117,6 +118,16 @@ start_alone() {
     create_files "$1"
     boot 1 "$(allowed_cpus)" "${@:2}"
     read_exit_code host1
+}
+
+start_confined() {
+    start_alone "$1" lsm=apparmor
+    sed -i 's/security_driver = "none"/security_driver = "apparmor"/' prepare
+    on host1 "cp -a '$SPM_UML'/apparmor/etc/apparmor{,.d} /etc; cp '$SPM_UML/apparmor/sbin/apparmor_parser' /usr/sbin
+        cp -a '$SPM_UML/apparmor/usr/share/apparmor-features' /usr/share"
+    on host1 'mount -t securityfs none /sys/kernel/security; cd /etc/apparmor.d; mkdir -p local/abstractions
+        touch local/{abstractions/libvirt-qemu,usr.lib.libvirt.virt-aa-helper,usr.sbin.libvirtd}
+        apparmor_parser --replace --skip-cache usr.lib.libvirt.virt-aa-helper usr.sbin.libvirtd'
 }
 
 start_hosts() {
