@@ -52,12 +52,11 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
 
     string AdviceFor(DomainXml domain, bool isStored, VerifiedDisk first)
     {
-        var guest = Shell.Word(domain.Name);
         var found = poolDisks.Of(domain);
         var isCovered = found.Any(disk => disk.Above > 0);
         if (PortableXml.RevisionOf(domain) is not null && !isCovered)
         {
-            return $"Start it with: spm guest start {guest}";
+            return $"Start it with: spm guest start {Shell.Word(domain.Name)}";
         }
         if (!isStored)
         {
@@ -66,9 +65,9 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
         // 'spm guest attach' refuses a disk with an external snapshot, and would replace a source that the user has chosen.
         if (isCovered || poolDisks.IsManagedByHand(domain, found))
         {
-            return $"Correct it with: virt-xml {guest} {Options}";
+            return $"Correct it with: virt-xml {Shell.Word(domain.Name)} {Options}";
         }
-        return $"Correct it with: spm guest attach {guest} {Shell.Word(first.Top.Alias ?? first.Top.Name)}";
+        return $"Correct it with: spm guest attach {Shell.Word(domain.Name)} {Shell.Word(first.Top.Alias ?? first.Top.Name)}";
     }
 
     /// <summary>
