@@ -27,7 +27,7 @@ sealed record ActiveFile(FileVolume File, VolumeUser Entry)
 sealed partial class FileActivator(FileDomain domain, Membership membership, VolumeUses uses)
 {
     readonly SemaphoreSlim changing = new(1);
-    readonly WriteProtection protection = new(domain.Share, membership);
+    readonly WriteProtection protection = new(domain.Share);
     ImmutableDictionary<Guid, ActiveFile> active = ImmutableDictionary<Guid, ActiveFile>.Empty;
 
     public IEnumerable<ActiveFile> Active => active.Values;

@@ -19,7 +19,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
 
     public FileSpace Space => space;
 
-    public WriteProtection Protection { get; } = new(term.Share, membership);
+    public WriteProtection Protection { get; } = new(term.Share);
 
     public required Func<VolumeInfo, Task> Remove { get; init; }
 
