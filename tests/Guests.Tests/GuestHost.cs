@@ -225,7 +225,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var identity = new HostIdentity(id, Name, "/state", machine, Boot, Address, "test");
         var node = world.DomainDirectory is null
             ? await CreateOnLunAsync(identity, clock, meter, log)
-            : DirectoryHost.Create(world, await world.OpenDirectoryAsync(), identity, clock, meter, log);
+            : DirectoryHost.Create(world, await world.OpenDirectoryAsync(onKill), identity, clock, meter, log);
         var service = new NodeService(
             node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),
             guestOperations: self => CreateOperations(node, self));

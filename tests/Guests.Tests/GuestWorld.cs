@@ -92,10 +92,16 @@ sealed class GuestWorld : IDisposable
     }
 
     /// <summary>Opens the directory for one node.</summary>
-    public async Task<FileDomain> OpenDirectoryAsync()
+    /// <param name="onKill">Receives the release of that node's file locks.</param>
+    public async Task<FileDomain> OpenDirectoryAsync(List<Action> onKill)
     {
         var domain = await FileDomain.OpenAsync(BlockingPort.Around<IShare>(new LinuxShare(DomainDirectory!), () => Requests++));
         openDomains.Add(domain);
+        onKill.Add(() =>
+        {
+            openDomains.Remove(domain);
+            domain.Dispose();
+        });
         return domain;
     }
 

@@ -38,7 +38,7 @@ sealed partial class FileActivator
             {
                 RefuseWithoutHostId();
                 await RefuseUsedAsync(there.File, entry, others);
-                if (use == LayerUse.Target && others is [var other, ..])
+                if (use == LayerUse.Target && others.FirstOrDefault(user => !Superseded.IsDead(user)) is { } other)
                 {
                     throw Refusal.Conflict($"volume {volume} is active on host id {other.HostId}; deactivate it there first.");
                 }

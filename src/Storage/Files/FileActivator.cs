@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Leases.HostId;
 
 namespace OvirtSpm.Storage.Files;
 
@@ -29,6 +28,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     readonly SemaphoreSlim changing = new(1);
     readonly WriteProtection protection = new(domain.Share);
     ImmutableDictionary<Guid, ActiveFile> active = ImmutableDictionary<Guid, ActiveFile>.Empty;
+
+    SupersededUses Superseded => new(domain, membership, uses, Find);
 
     public IEnumerable<ActiveFile> Active => active.Values;
 
@@ -73,6 +74,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     async Task<IReadOnlyList<ActiveFile>> ActivateAsync(IReadOnlyList<FileVolume> chain, VolumeUse use)
     {
         var added = new List<ActiveFile>();
+        var met = new List<VolumeUser>();
         try
         {
             foreach (var layer in chain.Reverse().Where(layer => Find(layer.Uuid) is null))
@@ -84,7 +86,9 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 }
                 var entry = VolumeUser.Of(membership, layer.Uuid, isLeaf ? use : VolumeUse.Read);
                 added.Add(new ActiveFile(layer, entry) { IsBelow = !isLeaf });
-                await RefuseUsedAsync(layer, entry, await uses.PutAsync(entry));
+                var others = await uses.PutAsync(entry);
+                await RefuseUsedAsync(layer, entry, others);
+                met.AddRange(others);
             }
             var now = await domain.Storage.RecentAsync(chain[0].Info.Name);
             GuestDisk.Usable(now.Find(chain[0].Info.Name), use == VolumeUse.Read, now.All);
@@ -110,7 +114,9 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             {
                 active = active.SetItem(asked.Volume, asked with { IsBelow = false, IsRestored = false });
             }
-            return [.. settled.Select(layer => Find(layer.Uuid)! with { File = layer })];
+            IReadOnlyList<ActiveFile> activated = [.. settled.Select(layer => Find(layer.Uuid)! with { File = layer })];
+            await Superseded.AfterActivationAsync(activated, met);
+            return activated;
         }
         catch
         {
@@ -173,7 +179,8 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         await changing.WaitAsync();
         try
         {
-            var own = (await uses.AllAsync()).Where(user => user.HostId == membership.Identity.HostId && user.Use != VolumeUse.Work).ToList();
+            var all = await uses.AllAsync();
+            var own = all.Where(user => user.HostId == membership.Identity.HostId && user.Use != VolumeUse.Work).ToList();
             var machine = VolumeUser.OwnerOf(membership.Identity.MapOwner);
             foreach (var gone in active.Values.Where(there => !own.Exists(user => user.Volume == there.Volume)))
             {
@@ -189,6 +196,9 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 {
                     IsBelow = under.Contains(one.User.Volume), IsRestored = true,
                 })));
+                // A snapshot that a node of version 1.4.0 took during an upgrade is still writable.
+                var parents = known.Where(one => one.User.Use == VolumeUse.Read && under.Contains(one.User.Volume));
+                await protection.SetAsync(parents.Select(one => one.File!));
             }
             if (!membership.IsValid)
             {
@@ -206,6 +216,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 await uses.PutAsync(renewed);
                 active = active.SetItem(there.Volume, there with { Entry = renewed });
             }
+            await Superseded.CheckAsync(all);
             return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this host rebooted; "
                 + "they are no longer active"];
         }
@@ -275,8 +286,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
             user.Use is VolumeUse.Work or VolumeUse.Exclusive || (mine.Use != VolumeUse.Read && user.Use != VolumeUse.Read);
         foreach (var other in others.Where(Conflicts))
         {
-            var isAlive = membership.Keeper?.Hosts.Find(other.HostId) is not { } host
-                || (host.Generation == other.Generation && host.State is HostState.Live or HostState.Unknown or HostState.Unreadable);
+            var isAlive = Superseded.MayBeAlive(other);
             if (isAlive || domain.Storage.IsOpen(volume))
             {
                 var name = KnownHost.Label(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);

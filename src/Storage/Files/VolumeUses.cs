@@ -20,6 +20,8 @@ enum VolumeUse
 /// <param name="Owner">A hash of the machine id and boot id. No guest outlives that boot.</param>
 sealed record VolumeUser(Guid Volume, int HostId, VolumeUse Use, ulong Generation, string Owner)
 {
+    public bool Writes => Use is VolumeUse.Write or VolumeUse.Exclusive;
+
     public static VolumeUser Of(Membership host, Guid volume, VolumeUse use) => new(volume, host.Identity.HostId, use, host.Generation, OwnerOf(host.Identity.MapOwner));
 
     public static string OwnerOf(MapOwner machine)
