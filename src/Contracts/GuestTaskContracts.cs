@@ -33,7 +33,14 @@ public abstract record GuestWork
     /// <param name="SnapshotName">The snapshot to delete; null merges the named volume with its parent.</param>
     /// <param name="Pull">Copy the lower volume into the upper one, instead of the reverse.</param>
     /// <param name="BytesPerSecond">The bandwidth limit; 0 for none.</param>
-    public sealed record Merge(string? SnapshotName = null, bool Pull = false, long BytesPerSecond = 0, int? ExpectedGeneration = null) : GuestWork;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the removed volume.</param>
+    public sealed record Merge(
+        string? SnapshotName = null, bool Pull = false, long BytesPerSecond = 0, int? ExpectedGeneration = null,
+        bool? DropInternalSnapshots = null) : GuestWork
+    {
+        /// <summary>The node continues an interrupted commit by itself. Clients cannot set it.</summary>
+        internal bool IsResumed { get; init; }
+    }
 
     public sealed record Resize(long VirtualSizeBytes, int? ExpectedGeneration = null) : GuestWork;
 
@@ -54,7 +61,9 @@ public abstract record GuestWork
 
     /// <param name="To">The other pool's node on the same host.</param>
     /// <param name="NeedsSnapshots">Refuse the move if the snapshots cannot move, too, instead of leaving them behind.</param>
-    public sealed record Move(string To, long BytesPerSecond = 0, bool NeedsSnapshots = false) : GuestWork;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the top volume.</param>
+    public sealed record Move(string To, long BytesPerSecond = 0, bool NeedsSnapshots = false, bool? DropInternalSnapshots = null)
+        : GuestWork;
 
     /// <summary>Migrates a guest. The request is sent to the destination host.</summary>
     /// <param name="Via">

@@ -264,23 +264,28 @@ public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
     public sealed record Rename(string Alias, bool? Unique = null) : VolumeChange;
 
     /// <summary>Merge the volume into its parent and delete it. Returns the parent.</summary>
-    public sealed record Merge : VolumeChange;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the volume.</param>
+    public sealed record Merge(bool? DropInternalSnapshots = null) : VolumeChange;
 
     /// <summary>Merge the volume and all intermediate layers into the base of its chain. Returns the base.</summary>
-    public sealed record Collapse : VolumeChange;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the volumes above the base.</param>
+    public sealed record Collapse(bool? DropInternalSnapshots = null) : VolumeChange;
 
     /// <summary>Take a snapshot. Returns the disk's new top volume.</summary>
     /// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>
     public sealed record CreateSnapshot(string Snapshot, IReadOnlyList<string>? With = null) : VolumeChange;
 
     /// <summary>Revert to a snapshot. Later writes and newer snapshots are lost.</summary>
-    public sealed record Revert(string Snapshot) : VolumeChange;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the newer volumes.</param>
+    public sealed record Revert(string Snapshot, bool? DropInternalSnapshots = null) : VolumeChange;
 
     /// <summary>Delete a snapshot: the volume above it is merged into it.</summary>
-    public sealed record DeleteSnapshot(string Snapshot) : VolumeChange;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the volume above.</param>
+    public sealed record DeleteSnapshot(string Snapshot, bool? DropInternalSnapshots = null) : VolumeChange;
 
     /// <summary>Delete a snapshot by copying its clusters that are still in use into the volume above it. Returns that volume.</summary>
-    public sealed record Pull(string Snapshot) : VolumeChange;
+    /// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the snapshot's volume.</param>
+    public sealed record Pull(string Snapshot, bool? DropInternalSnapshots = null) : VolumeChange;
 
     /// <summary>Turn the protection against deletion, reverts and replacement on or off.</summary>
     public sealed record Protect(bool On = true) : VolumeChange;

@@ -26,6 +26,12 @@ sealed class QemuImager(IExtentSpace space, IVolumeServer server, string scratch
         return await Qcow2Sizes.ReadAsync(new VolumeImage(SegmentTable.Of(space, image.Volume, image.Segments)));
     }
 
+    public async Task<IReadOnlyList<string>> InternalSnapshotsAsync(ImageLayer image)
+    {
+        using var open = space.Open(image.Volume);
+        return await Qcow2SnapshotNames.ReadAsync(new VolumeImage(SegmentTable.Of(space, image.Volume, image.Segments)));
+    }
+
     public async Task CreateCowAsync(string volume, IReadOnlyList<SegmentReply> segments, long virtualSizeBytes, Func<bool> mayWrite, ParentName? parent = null)
     {
         var layer = new ImageLayer(volume, VolumeFormat.Cow, segments.Sum(segment => segment.LengthBytes), segments, parent is not null);

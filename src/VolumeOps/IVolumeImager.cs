@@ -33,4 +33,7 @@ interface IVolumeImager
 
     /// <returns>The sizes in a cow image; null if the header cannot be read.</returns>
     Task<Qcow2Sizes?> SizesAsync(ImageLayer image) => Task.FromResult<Qcow2Sizes?>(null);
+
+    /// <returns>The names of the internal snapshots in a cow image.</returns>
+    Task<IReadOnlyList<string>> InternalSnapshotsAsync(ImageLayer image) => Task.FromResult<IReadOnlyList<string>>([]);
 }

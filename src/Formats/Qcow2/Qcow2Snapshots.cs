@@ -59,6 +59,6 @@ internal static class Qcow2Snapshots
         return long.CreateSaturating(total);
     }
 
-    private static long LengthOf(ReadOnlySpan<byte> entry) => (EntryBytes + 7L + BinaryPrimitives.ReadUInt16BigEndian(entry[12..])
+    public static long LengthOf(ReadOnlySpan<byte> entry) => (EntryBytes + 7L + BinaryPrimitives.ReadUInt16BigEndian(entry[12..])
         + BinaryPrimitives.ReadUInt16BigEndian(entry[14..]) + BinaryPrimitives.ReadUInt32BigEndian(entry[36..])) & ~7L;
 }

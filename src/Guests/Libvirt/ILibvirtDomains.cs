@@ -60,6 +60,10 @@ interface ILibvirtDomains
     /// <param name="corrections">Returns the new elements for the definition as it is.</param>
     Task CorrectAsync(Guid guest, Func<DomainXml, IEnumerable<XElement>> corrections);
 
+    /// <summary>Replaces drives in the definitions that belong to the domain's internal snapshots.</summary>
+    /// <param name="replacement">Returns the new element, or null to keep the drive.</param>
+    Task UpdateSnapshotsAsync(Guid guest, Func<DomainDisk, XElement?> replacement) => Task.CompletedTask;
+
     /// <summary>Removes a disk, or ejects the medium of a CD-ROM drive. A running guest may keep its disk without an error.</summary>
     Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive);
 

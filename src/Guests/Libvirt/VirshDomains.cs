@@ -64,6 +64,9 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
             }
         });
 
+    public Task UpdateSnapshotsAsync(Guid guest, Func<DomainDisk, XElement?> replacement) =>
+        VirshSnapshots.UpdateAsync(guest, replacement);
+
     public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => EditAsync(guest, part, () => drive.IsCdrom
         ? Virsh.RunAsync("change-media", $"{guest}", drive.Target, "--eject", OptionOf(part))
         : Virsh.RunAsync("detach-disk", $"{guest}", drive.Target, OptionOf(part)));

@@ -105,8 +105,8 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
         {
             CanCancel = false, Progressed = null, Ended = clock.GetUtcNow(), Guest = Status with { Waits = null, Exports = null },
         };
-        // Pass on only the defect reason. Clients retry on other reasons, which is safe only before a task has started.
-        var reason = why?.Reason is Defects.Reason ? why.Reason : null;
+        // Pass on only these reasons. Clients retry on others, which is safe only before a task has started.
+        var reason = why?.Reason is Defects.Reason or InternalSnapshots.Reason ? why.Reason : null;
         ended.SetResult(why is null ? last with { State = "done", Progress = 1, Result = result }
             : isCancelled && Failure is null ? last with { State = "cancelled" }
             : last with { State = "failed", Error = why.Message, Code = $"{why.Code}", Reason = reason });

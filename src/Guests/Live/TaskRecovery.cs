@@ -173,7 +173,7 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             {
                 try
                 {
-                    var begun = await tasks.BeginAsync(new GuestWork.Merge { Disks = [$"{lower.Tags.PartOf}"] });
+                    var begun = await tasks.BeginAsync(new GuestWork.Merge { Disks = [$"{lower.Tags.PartOf}"], IsResumed = true });
                     host.Log.Info($"the merge into volume {lower.Name} was interrupted and resumes as task {begun.Task}");
                 }
                 catch (Refusal busy) when (busy.Reason == LiveMarks.Busy)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -16,6 +17,14 @@ static class LiveOptions
     {
         Description = "briefly freeze the guest's file systems through its agent: off, try, or must", DefaultValueFactory = _ => "try",
     }.AcceptOnlyFromAmong("off", "try", "must");
+
+    public static Option<bool> Drop() => new(InternalSnapshots.Option)
+    {
+        Description = "proceed although internal (qcow2) snapshots are lost",
+    };
+
+    /// <returns>Null without the option, so that the request omits the field.</returns>
+    public static bool? DropOf(ParseResult parsed, Option<bool> drop) => parsed.GetValue(drop) ? true : null;
 
     public static long SpeedOf(ParseResult parsed, Option<string> speed) => parsed.GetValue(speed) is { } typed ? Sizes.Parse(typed) : 0;
 }

@@ -9,8 +9,9 @@ static class MergeVerbs
 {
     static readonly Option<bool> pull = Pull();
     static readonly Option<string> speed = LiveOptions.Speed();
+    static readonly Option<bool> drop = LiveOptions.Drop();
 
-    public static Option[] Options => [pull, speed];
+    public static Option[] Options => [pull, speed, drop];
 
     public static Option<bool> Pull() => new("--pull")
     {
@@ -21,6 +22,12 @@ static class MergeVerbs
         IStoragePool pool, ParseResult parsed, VolumeChange change, bool asJson, CancellationToken stop)
     {
         await CommandContext.CheckGuestsAsync((pool as NodeClient)?.Address, change.Volume);
+        change = change switch
+        {
+            VolumeChange.Merge merge => merge with { DropInternalSnapshots = LiveOptions.DropOf(parsed, drop) },
+            VolumeChange.Collapse collapse => collapse with { DropInternalSnapshots = LiveOptions.DropOf(parsed, drop) },
+            _ => change,
+        };
         return await CommandContext.RunAsync("merging", asJson, stop, context =>
             new VolumeMerge(context, pool).RunAsync(change, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed)));
     }

@@ -24,13 +24,15 @@ static class MoveVerb
     };
     static readonly Option<int?> sectorSize = CommonOptions.SectorSize();
     static readonly Option<string> speed = LiveOptions.Speed();
+    static readonly Option<bool> drop = LiveOptions.Drop();
     static readonly Option<bool> wait = CommonOptions.Wait();
     static readonly Option<bool> json = CommonOptions.Json();
 
     public static Command Create()
     {
         var command = new Command(
-            "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.") { reference, url, toUrl, lun, toLun, speed, sectorSize, wait, json };
+            "move", "Move a volume and its parents to another domain. If it is interrupted, repeat the command.")
+            { reference, url, toUrl, lun, toLun, speed, drop, sectorSize, wait, json };
         command.SetAction(async (parsed, stop) =>
         {
             var (asJson, volume) = (parsed.GetValue(json), parsed.GetValue(reference)!);
@@ -50,7 +52,10 @@ static class MoveVerb
                     return source.MoveAsync(target, volume, parsed.GetValue(wait), context.Progress, stop);
                 }
                 // A command that is not routed moves the volume between two pools.
-                var pair = new DomainPair(context, from, to) { UpdatesLibvirt = DomainRoute.Current is not null };
+                var pair = new DomainPair(context, from, to)
+                {
+                    UpdatesLibvirt = DomainRoute.Current is not null, DropsInternalSnapshots = LiveOptions.DropOf(parsed, drop),
+                };
                 return pair.MoveAsync(volume, LiveOptions.SpeedOf(parsed, speed));
             });
             (from, to) = (DomainRoute.Current?.NameAt(from) ?? from, DomainRoute.Current?.NameAt(to) ?? to);

@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination.Grants;
 using OvirtSpm.Coordination.UserLeases;
+using OvirtSpm.Formats.Qcow2;
 
 namespace OvirtSpm.Storage.Files;
 
@@ -35,7 +36,7 @@ sealed class ShareReader(IShare share) : IStoragePool
             var (view, users) = await ReadViewAsync(opened, await opened.RecentAsync(asked.Volume), pool);
             return view.Find(asked.Volume) is var volume ? view.Describe(volume, users(volume)) : null!;
         })
-        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked.Volume))
+        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await storage(), asked))
         .On(async (CheckVolumeRequest asked) => await CheckAsync(await storage(), asked.Volume))
         .On(async (ListGrantsRequest _) => await GrantList.ReadAsync(await pool()))
         .On(async (AuthorityRequest _) => await GrantList.ReadAuthorityAsync(await pool()))
@@ -51,11 +52,19 @@ sealed class ShareReader(IShare share) : IStoragePool
         .On(Task<RemoveDeviceReply> (RemoveDeviceRequest _) => throw Unsupported.Device)
         .On(Task<DeviceViewReply> (DeviceViewRequest _) => throw Unsupported.Device);
 
-    static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, string reference)
+    static async Task<SnapshotsReply> SnapshotsAsync(FileStorage storage, ListSnapshotsRequest asked)
     {
-        var (volumes, users) = (await storage.RecentAsync(reference), await new VolumeUses(storage.Share).AllAsync());
-        return SnapshotList.Describe(
-            volumes.Find(reference), volumes.All, volume => users.FirstOrDefault(user => user.Volume == volume.Uuid && user.Use is VolumeUse.Write or VolumeUse.Exclusive)?.HostId);
+        var (volumes, users) = (await storage.RecentAsync(asked.Volume), await new VolumeUses(storage.Share).AllAsync());
+        var list = SnapshotList.Describe(
+            volumes.Find(asked.Volume), volumes.All,
+            volume => users.FirstOrDefault(user => user.Volume == volume.Uuid && user.Writes)?.HostId);
+        var snapshots = new InternalSnapshots(async volume =>
+        {
+            using var open = storage.Share.OpenFile(volumes.File(volume.Uuid)!.Path, readOnly: true, storage.Description.BlockSize, 0);
+            return open.Data.SizeBytes == 0 ? [] : await Qcow2SnapshotNames.ReadAsync(
+                new VolumeImage(new SegmentTable([new VolumeSegment(open.Data, 0, open.Data.SizeBytes)], 0, 0)));
+        });
+        return await snapshots.AddToAsync(list, asked, volumes.Find);
     }
 
     static async Task<CheckReport> CheckAsync(FileStorage storage, string reference)

@@ -26,10 +26,12 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
             VolumeChange.Resize to => Resize().ResizeAsync(volume, to.VirtualSizeBytes, id, change.ExpectedGeneration, stop),
             VolumeChange.MakeTemplate => new ImageLabels(work).MakeTemplateAsync(volume, change.ExpectedGeneration),
             VolumeChange.Rename to => new ImageLabels(work).RenameAsync(volume, to.Alias, change.ExpectedGeneration),
-            VolumeChange.Merge => Merge().MergeAsync(volume, id, change.ExpectedGeneration, reporter, stop),
+            VolumeChange.Merge asked =>
+                Merge().MergeAsync(volume, id, change.ExpectedGeneration, Snapshots(asked.DropInternalSnapshots), reporter, stop),
             VolumeChange.DeleteSnapshot asked =>
-                DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked.Snapshot, id, reporter, stop),
-            VolumeChange.Collapse => new ImageCollapse(work, Merge()).CollapseAsync(volume, id, change.ExpectedGeneration, reporter, stop),
+                DeleteSnapshotAsync(ImageWork.Expect(volume, change.ExpectedGeneration), asked, id, reporter, stop),
+            VolumeChange.Collapse asked => new ImageCollapse(work, Merge(), Snapshots(asked.DropInternalSnapshots))
+                .CollapseAsync(volume, id, change.ExpectedGeneration, reporter, stop),
             VolumeChange.Set { Resets: not null } => throw Refusal.Unsupported(
                 "only volumes on local storage can be reset on each activation. " +
                 "In this domain, create a new disk with 'spm disk create NAME --template TEMPLATE'."),
@@ -57,18 +59,26 @@ sealed class ImageChanges(ImageWork work, IVolumeImager imager, GrowthPolicy pol
         }
     }
 
-    async Task<VolumeInfo> DeleteSnapshotAsync(VolumeInfo disk, string name, RequestId? id, IProgress<double> progress, CancellationToken stop)
+    async Task<VolumeInfo> DeleteSnapshotAsync(
+        VolumeInfo disk, VolumeChange.DeleteSnapshot asked, RequestId? id, IProgress<double> progress, CancellationToken stop)
     {
-        var (upper, lower) = SnapshotList.Find(work.Chain(disk), name);
+        var (upper, lower) = SnapshotList.Find(work.Chain(disk), asked.Snapshot);
         ImageMerge.Check(work, upper);
+        var snapshots = Snapshots(asked.DropInternalSnapshots) with
+        {
+            Command = InternalSnapshots.DeletionCommand(disk, asked.Snapshot, pulls: false),
+        };
         if (!lower.Slot!.IsSnapshot())
         {
+            await snapshots.RefuseCommitAsync(upper);
             // Label the lower volume as a snapshot, so that the merged volume takes the disk's name.
             using var locked = work.Locks.Take([lower.Uuid]);
             await work.WriteSlotAsync(lower, slot => slot.AsSnapshot(upper.Slot!.CreatedUnixSeconds));
         }
-        return await Merge().MergeAsync(upper, id, null, progress, stop);
+        return await Merge().MergeAsync(upper, id, null, snapshots, progress, stop);
     }
+
+    InternalSnapshots Snapshots(bool? isDropConfirmed) => InternalSnapshots.Of(work, imager, isDropConfirmed);
 
     ImageResize Resize() => new(work, imager.Content);
 

@@ -5,17 +5,18 @@ namespace OvirtSpm.VolumeOps.Images;
 /// Each merge is a recoverable operation that leaves a valid, shorter chain, so after a crash a retry performs the remaining merges. The
 /// request id is recorded only with the last merge, which completes the request.
 /// </remarks>
-sealed class ImageCollapse(ImageWork work, ImageMerge merge)
+sealed class ImageCollapse(ImageWork work, ImageMerge merge, InternalSnapshots snapshots)
 {
     public async Task<VolumeInfo> CollapseAsync(VolumeInfo volume, RequestId? id, int? generation, IProgress<double> progress, CancellationToken stop)
     {
         ImageWork.Expect(volume, generation);
         var whole = work.Chain(volume);
         Check(volume, whole);
+        await snapshots.RefuseRemovalAsync(whole.SkipLast(1), "the chain was not collapsed");
         while (work.Chain(work.Find(volume.Name)) is { Count: > 1 } chain)
         {
             var isLast = chain.Count == 2;
-            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null,
+            var below = await merge.MergeAsync(chain[^2], isLast ? id : null, isLast ? generation : null, snapshots,
                 new StepProgress(progress, whole.Count - chain.Count, whole.Count - 1), stop);
             if (isLast)
             {

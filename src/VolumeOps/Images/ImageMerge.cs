@@ -18,7 +18,8 @@ namespace OvirtSpm.VolumeOps.Images;
 /// </remarks>
 sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
 {
-    public async Task<VolumeInfo> MergeAsync(VolumeInfo top, RequestId? id, int? generation, IProgress<double> progress, CancellationToken stop)
+    public async Task<VolumeInfo> MergeAsync(
+        VolumeInfo top, RequestId? id, int? generation, InternalSnapshots snapshots, IProgress<double> progress, CancellationToken stop)
     {
         var (below, child) = Check(work, top);
         using var locked = Lock(top, below, child);
@@ -35,6 +36,7 @@ sealed class ImageMerge(ImageWork work, IImageTool tool, GrowthPolicy policy)
                 }
                 // Validate the headers first: a later failure would leave the parent marked and unusable.
                 await tool.CheckAsync([.. work.Chain(work.Find(top.Name)).Concat(child is null ? [] : [work.Find(child.Name)]).Select(work.Layer)]);
+                await snapshots.RefuseCommitAsync(work.Find(top.Name));
                 operation = await work.BeginAsync(OperationKind.Merge, id, top);
                 await MoveAsync(operation, top, below, child, progress, stop);
             }

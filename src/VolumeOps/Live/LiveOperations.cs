@@ -69,7 +69,8 @@ sealed class LiveOperations
         var (operation, top) = (NewOperation(), Guid.Empty);
         try
         {
-            top = await new StoppedPull(work, marking, imager.Content).RunAsync(asked, operation, progress ?? new Progress<double>());
+            var pull = new StoppedPull(work, marking, imager.Content, InternalSnapshots.Of(work, imager, asked.DropInternalSnapshots));
+            top = await pull.RunAsync(asked, operation, progress ?? new Progress<double>());
         }
         finally
         {

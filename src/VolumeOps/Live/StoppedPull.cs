@@ -6,7 +6,7 @@ namespace OvirtSpm.VolumeOps.Live;
 /// <remarks>
 /// The copy does not change the disk's contents, so it needs no record. The mark is written afterwards, and is the commit decision.
 /// </remarks>
-sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
+sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool, InternalSnapshots snapshots)
 {
     /// <returns>The UUID of the disk's top volume.</returns>
     public async Task<Guid> RunAsync(VolumeChange.Pull asked, ulong operation, IProgress<double> progress)
@@ -23,6 +23,7 @@ sealed class StoppedPull(ImageWork work, LiveMarking marking, IImageTool tool)
                 + "Delete it with 'spm snapshot delete'.");
         }
         marking.CheckJoin(upper, work.Find(lower.Name), pulls: true);
+        await snapshots.RefusePullAsync(upper, work.Find(lower.Name), work.Volumes, deletesSnapshot: false);
         var mark = new LiveMark(LiveKind.Pull, 0, operation, lower.Name);
         ImageWork.RefuseOverfull(upper, "cannot be merged", mark.On);
         DiskSeparation.RequireRoomForPull(work.Find(lower.Name), upper, mark, work);

@@ -69,6 +69,7 @@ sealed class StoppedSnapshots(
         }
         var mark = new LiveMark(LiveKind.Revert, 0, operation, disk.Name);
         await using var hold = await work.HoldAsync(newer);
+        await InternalSnapshots.Of(work, imager, asked.DropInternalSnapshots).RefuseRemovalAsync(newer, "the disk was not reverted");
         await drift.FollowAsync(work.Find(snapshot.Name));
         var top = await marking.OverlayAsync(new NewLayer(snapshot.Uuid, TopOf(asked) ?? RandomIdentity.Guid(choice), 0), disk, mark);
         await conclusion.MarkSpareAsync(disk, mark);

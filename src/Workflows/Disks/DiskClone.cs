@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps.Images;
+
 namespace OvirtSpm.Workflows.Disks;
 
 /// <summary>Copies a disk or one of its snapshots. A guest writes to a temporary snapshot meanwhile.</summary>
@@ -71,6 +73,10 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
         try
         {
             await MergeAsync(top, snapshot);
+        }
+        catch (Refusal refused) when (refused.Reason == InternalSnapshots.Reason)
+        {
+            context.Warn($"the temporary snapshot '{snapshot}' remains, because {refused.Message}");
         }
         catch (Exception failed) when (failed is Refusal or WorkCancelledException)
         {

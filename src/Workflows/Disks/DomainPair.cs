@@ -13,6 +13,9 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
     /// <summary>False for a move into another pool, whose hosts have no definitions with the disk.</summary>
     public bool UpdatesLibvirt { get; init; } = true;
 
+    /// <summary>The user has confirmed that a live move drops the internal snapshots of the top volume.</summary>
+    public bool? DropsInternalSnapshots { get; init; }
+
     /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
@@ -22,7 +25,10 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         }
         await RequireProtectionAsync(volume);
         await DependentGuests.RefuseSavedAsync(context, from, volume);
-        var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots) { Disks = [volume] };
+        var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots, DropsInternalSnapshots)
+        {
+            Disks = [volume],
+        };
         VolumeReply moved;
         try
         {

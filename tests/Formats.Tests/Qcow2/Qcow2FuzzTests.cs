@@ -72,6 +72,7 @@ public class Qcow2FuzzTests
             async image => await Qcow2End.FindAsync(image),
             async image => await Qcow2Check.RunAsync(image),
             async image => await Qcow2Bitmaps.ReadAsync(await Qcow2Image.OpenAsync(image)),
+            async image => await Qcow2SnapshotNames.ReadAsync(image),
             MapAsync,
         })
         {

@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Qcow2;
+
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>The base of flows in which a block job copies a disk and the guest then switches to the copy.</summary>
@@ -26,6 +28,13 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// R46: returns the watch that pauses the job at the pool's reserve, or null if the SPM stops the job by refusing to extend its target.
     /// </summary>
     protected abstract ReserveWatch? WatchReserve(VolumeInfo marked);
+
+    /// <summary>R58: a block job copies only the present content of an image.</summary>
+    protected InternalSnapshots Snapshots(bool? isDropConfirmed) => new(async volume =>
+    {
+        using var image = Host.Volumes.OpenImage(volume.Uuid);
+        return await Qcow2SnapshotNames.ReadAsync(image);
+    }, isDropConfirmed == true);
 
     /// <summary>Drives the task's block job until it is gone from QEMU.</summary>
     protected async Task FollowAsync(LiveGuest guest, VolumeInfo marked)

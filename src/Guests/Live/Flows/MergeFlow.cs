@@ -29,6 +29,7 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         int[] changed = merge.Pull ? [depth] : [depth + 1, depth - 1];
         var reopened = Array.FindAll(changed, at => at > 0);
         RefuseDirtyLayers(disk, reopened);
+        await RefuseInternalSnapshotsAsync(merge, disk, depth, isPullForced: obstacle is not null);
         // Skip the estimate for a resumed commit, which waits for space instead, and for a commit into a template, which the SPM refuses.
         if (disk.Volumes.ElementAtOrDefault(depth + 1) is { } parent
             && (merge.Pull || parent is { Tags.PartOf: null, Slot.Role: not VolumeRole.Shared }))
@@ -80,6 +81,30 @@ sealed class MergeFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
             return "is larger than its parent, which QEMU cannot resize because a crash corrupted a checkpoint in it";
         }
         return depth == 0 && await guest.PivotObstacleAsync() is { } why ? $"cannot be committed, because {why}" : null;
+    }
+
+    async Task RefuseInternalSnapshotsAsync(GuestWork.Merge merge, LiveDisk disk, int depth, bool isPullForced)
+    {
+        // The SPM refuses a volume without a parent, and a commit into a template.
+        if (disk.Volumes.ElementAtOrDefault(depth + 1) is not { } lower || (!merge.Pull && lower.Slot?.Role == VolumeRole.Shared))
+        {
+            return;
+        }
+        var snapshots = Snapshots(merge.DropInternalSnapshots);
+        if (merge.SnapshotName is { } name)
+        {
+            snapshots = snapshots with { Command = InternalSnapshots.DeletionCommand(disk.Top, name, merge.Pull) };
+        }
+        if (merge.Pull)
+        {
+            var alternative = isPullForced ? "The merge keeps them while the guest is off." : "A merge without --pull keeps them.";
+            await snapshots.RefusePullAsync(
+                disk.Volumes[depth], lower, await Host.Volumes.ReadAsync(), deletesSnapshot: merge.SnapshotName is not null, alternative);
+        }
+        else if (!merge.IsResumed)
+        {
+            await snapshots.RefuseCommitAsync(disk.Volumes[depth]);
+        }
     }
 
     /// <summary>QEMU repairs lazy refcounts when it opens an image for writing, but not when it reopens a backing image.</summary>

@@ -26,7 +26,7 @@ sealed class LunReader(ILun lun) : IStoragePool
         .On(async (ShowLeasesRequest _) => await HeldLeases.ReadAsync(await pool()))
         .On(async (ListVolumesRequest _) => await DescribeAsync(await view()))
         .On(async (GetVolumeRequest asked) => await DescribeAsync(await view(), asked.Volume))
-        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await view(), asked.Volume))
+        .On(async (ListSnapshotsRequest asked) => await SnapshotsAsync(await view(), asked))
         .On(async (CheckVolumeRequest asked) => await CheckAsync(await view(), asked.Volume))
         .On(async (ListGrantsRequest _) => await GrantList.ReadAsync(await pool()))
         .On(async (AuthorityRequest _) => await GrantList.ReadAuthorityAsync(await pool()))
@@ -141,11 +141,14 @@ sealed class LunReader(ILun lun) : IStoragePool
         return view.Describe(volume, (await UsersAsync(view.Domain))(volume));
     }
 
-    static async Task<SnapshotsReply> SnapshotsAsync(DomainView view, string reference)
+    static async Task<SnapshotsReply> SnapshotsAsync(DomainView view, ListSnapshotsRequest asked)
     {
         var table = view.Domain is PoolDomain pool ? await ActivationMaps.ReadAllAsync(pool) : null;
-        return SnapshotList.Describe(view.Find(reference), view.Volumes, volume =>
+        var list = SnapshotList.Describe(view.Find(asked.Volume), view.Volumes, volume =>
             volume.Tags.Slot is { } slot ? table?.UsersOf(slot).Where(user => user.Use == SlotUse.ReadWrite).Select(user => (int?)user.Host).FirstOrDefault() : null);
+        var snapshots = new InternalSnapshots(volume => Formats.Qcow2.Qcow2SnapshotNames.ReadAsync(view.ImageOf(volume)
+            ?? throw Refusal.Unavailable($"volume {volume.Name} is stored on a LUN that this host cannot see.")));
+        return await snapshots.AddToAsync(list, asked, view.Find);
     }
 
     static GuardReply DescribeGuard(DomainView view) => DomainGuard.Describe(view.Domain, view.Group);
