@@ -74,17 +74,22 @@ public sealed record ResizeDiskRequest(long SizeBytes) : DiskRequest;
 /// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>
 public sealed record SnapshotDiskRequest(string Name, string Quiesce = "try", IReadOnlyList<string>? With = null) : DiskRequest;
 
-public sealed record DeleteSnapshotRequest(string Snapshot, bool Pull = false, long BytesPerSecond = 0) : DiskRequest;
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the removed volume.</param>
+public sealed record DeleteSnapshotRequest(string Snapshot, bool Pull = false, long BytesPerSecond = 0, bool? DropInternalSnapshots = null)
+    : DiskRequest;
 
 /// <summary>Reverts a disk that is not in use. Later writes and newer snapshots are lost.</summary>
-public sealed record RevertDiskRequest(string Snapshot) : DiskRequest;
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the newer volumes.</param>
+public sealed record RevertDiskRequest(string Snapshot, bool? DropInternalSnapshots = null) : DiskRequest;
 
 /// <param name="BytesPerSecond">The bandwidth limit while a guest runs; 0 for none.</param>
-public sealed record CompactDiskRequest(long BytesPerSecond = 0) : DiskRequest;
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the top volume.</param>
+public sealed record CompactDiskRequest(long BytesPerSecond = 0, bool? DropInternalSnapshots = null) : DiskRequest;
 
 /// <param name="To">The name of another domain of the host that receives the request.</param>
 /// <param name="BytesPerSecond">The bandwidth limit while a guest runs; 0 for none.</param>
-public sealed record MoveDiskRequest(string To, long BytesPerSecond = 0) : DiskRequest;
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of a running guest's top volume.</param>
+public sealed record MoveDiskRequest(string To, long BytesPerSecond = 0, bool? DropInternalSnapshots = null) : DiskRequest;
 
 public sealed record ProtectDiskRequest(bool On) : DiskRequest;
 
@@ -93,7 +98,9 @@ public sealed record DeleteDiskRequest(bool Wipe = false, bool Discard = false) 
 /// <summary>Closes the domain, and moves its disks and templates to other domains.</summary>
 /// <param name="To">The names of the destination domains; by default all others of the host that receives the request.</param>
 /// <param name="BytesPerSecond">The bandwidth limit for running guests; 0 for none.</param>
-public sealed record DrainDomainRequest(IReadOnlyList<string>? To = null, long BytesPerSecond = 0) : DiskRequest;
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of running guests' top volumes.</param>
+public sealed record DrainDomainRequest(IReadOnlyList<string>? To = null, long BytesPerSecond = 0, bool? DropInternalSnapshots = null)
+    : DiskRequest;
 
 /// <summary>Moves all data off a LUN, including that of running guests.</summary>
 /// <param name="Device">The LUN's path on the SPM's host, or its PV UUID.</param>

@@ -19,8 +19,11 @@ static class DiskRoutes
         new(Post, $"{Disk}/snapshots", Role.Operator, "snapshot create '{disk}' '{name}'",
             (string disk, SnapshotDiskRequest request) => request with { Disk = disk }),
         new(Delete, Disk + "/snapshots/{snapshot}", Role.Operator, "snapshot delete '{disk}' '{snapshot}'",
-            (string disk, string snapshot, bool? pull, long? bytesPerSecond, string? request) =>
-                new DeleteSnapshotRequest(snapshot, pull ?? false, bytesPerSecond ?? 0) { Disk = disk, Request = request }),
+            (string disk, string snapshot, bool? pull, long? bytesPerSecond, bool? dropInternalSnapshots, string? request) =>
+                new DeleteSnapshotRequest(snapshot, pull ?? false, bytesPerSecond ?? 0, dropInternalSnapshots)
+                {
+                    Disk = disk, Request = request,
+                }),
         new(Post, $"{Disk}/revert", Role.Operator, "snapshot revert '{disk}' '{snapshot}'",
             (string disk, RevertDiskRequest request) => request with { Disk = disk }),
         new(Post, $"{Disk}/compact", Role.Operator, "disk compact '{disk}'",

@@ -21,7 +21,8 @@ static class PoolRoutes
         new(Get, "/volumes/{volume}", Role.Viewer, (string volume) => new GetVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/check", Role.Viewer, (string volume) => new CheckVolumeRequest(volume)),
         new(Get, "/volumes/{volume}/measure", Role.Viewer, (string volume) => new MeasureVolumeRequest(volume)),
-        new(Get, "/volumes/{volume}/snapshots", Role.Viewer, (string volume) => new ListSnapshotsRequest(volume)),
+        new(Get, "/volumes/{volume}/snapshots", Role.Viewer, (string volume, bool? withInternal) =>
+            new ListSnapshotsRequest(volume, withInternal)),
         new(Post, "/requests", Role.Operator, "remember request {request}", (RememberRequest request) => request),
         new(Post, "/live-steps", Role.Member, "step {step} of task {task}", (LiveStep step) => step),
         new(Post, "/guest-volumes", Role.Member, "guest volume {volume} of guest '{name|guest}'", (GuestVolumeRequest request) => request),

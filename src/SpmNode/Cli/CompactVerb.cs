@@ -12,11 +12,15 @@ static class CompactVerb
     {
         var disk = new Argument<string>("disk") { Description = "UUID, unique UUID prefix, or alias" };
         var (url, speed, json) = (CommonOptions.Url(), LiveOptions.Speed(), CommonOptions.Json());
+        var drop = LiveOptions.Drop();
         var command = new Command("compact", "Return the space that a guest has discarded to the pool.")
-            { disk, speed, url, json };
+            { disk, speed, drop, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var request = new CompactDiskRequest(LiveOptions.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
+            var request = new CompactDiskRequest(LiveOptions.SpeedOf(parsed, speed), LiveOptions.DropOf(parsed, drop))
+            {
+                Disk = parsed.GetValue(disk)!,
+            };
             await using var node = CommonOptions.NodeAt(parsed, url);
             await CommandContext.CheckGuestsAsync(node.Address, request.Disk);
             var done = await DiskOutput.RunAsync("compacting", parsed.GetValue(json), node, request, stop, inNode);

@@ -139,10 +139,14 @@ static class DiskVerbs
     {
         var to = new Option<string>("--to-domain", "--to") { Description = "as shown by 'spm domain list'", Required = true };
         var (speed, url, json) = (LiveOptions.Speed(), CommonOptions.Url(), CommonOptions.Json());
-        var command = new Command("move", "Move a disk with its snapshots to another domain.") { disk, to, speed, url, json };
+        var drop = LiveOptions.Drop();
+        var command = new Command("move", "Move a disk with its snapshots to another domain.") { disk, to, speed, drop, url, json };
         command.SetAction(async (parsed, stop) =>
         {
-            var request = new MoveDiskRequest(parsed.GetValue(to)!, LiveOptions.SpeedOf(parsed, speed)) { Disk = parsed.GetValue(disk)! };
+            var request = new MoveDiskRequest(parsed.GetValue(to)!, LiveOptions.SpeedOf(parsed, speed), LiveOptions.DropOf(parsed, drop))
+            {
+                Disk = parsed.GetValue(disk)!,
+            };
             await using var node = CommonOptions.NodeAt(parsed, url);
             var moved = RunningGuest.ResultOf(await DiskOutput.RunAsync("moving", parsed.GetValue(json), node, request, stop));
             Output.Print(parsed.GetValue(json), moved, PlainText.Line($"moved disk '{request.Disk}' to {request.To}"));

@@ -138,8 +138,9 @@ static class SnapshotVerbs
     public static Command Revert()
     {
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
+        var drop = LiveOptions.Drop();
         return DiskCall.Define(new("revert", "Revert a disk that is not in use to a snapshot. Data written since then is lost, "
-            + "and so are newer snapshots.") { disk, snapshot, yes }, async (parsed, call) =>
+            + "and so are newer snapshots.") { disk, snapshot, yes, drop }, async (parsed, call) =>
         {
             var (volume, name) = Named(parsed);
             var found = await call.AskAsync(new ListSnapshotsRequest(volume));
@@ -161,19 +162,23 @@ static class SnapshotVerbs
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            await call.ChangeAsync("reverting", new RevertDiskRequest(name) { Disk = found.Volume }, _ => $"reverted the disk to '{name}'");
+            var request = new RevertDiskRequest(name, LiveOptions.DropOf(parsed, drop)) { Disk = found.Volume };
+            await call.ChangeAsync("reverting", request, _ => $"reverted the disk to '{name}'");
         }).In(ScopeOf);
     }
 
     static Command Delete()
     {
-        var (pull, speed) = (MergeVerbs.Pull(), LiveOptions.Speed());
+        var (pull, speed, drop) = (MergeVerbs.Pull(), LiveOptions.Speed(), LiveOptions.Drop());
         var command = new Command("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.")
-            { disk, snapshot, pull, speed };
+            { disk, snapshot, pull, speed, drop };
         return DiskCall.Define(command, async (parsed, call) =>
         {
             var (volume, name) = Named(parsed);
-            var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed)) { Disk = volume };
+            var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed))
+            {
+                Disk = volume, DropInternalSnapshots = LiveOptions.DropOf(parsed, drop),
+            };
             await CommandContext.CheckGuestsAsync(call.Target.Url, volume);
             await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
         }).In(ScopeOf);

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps.Images;
+
 namespace OvirtSpm.Workflows.Disks;
 
 /// <summary>Takes a snapshot and pulls it into the new top volume, which receives only the clusters in use.</summary>
@@ -14,14 +16,18 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         {
             throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
         }
-        var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume));
+        var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume, WithInternal: true));
         if (chain.Host is null)
         {
             await EarlierSpm.RefuseAsync(context.Connect, node, "compacts only the disks of running guests");
         }
+        if (asked.DropInternalSnapshots != true)
+        {
+            RefuseInternalSnapshots(chain);
+        }
         await ReduceSnapshotsAsync(chain);
         context.Progress.Step = (0, 0);
-        (top, var left) = await ResumeAsync(top);
+        (top, var left) = await ResumeAsync(top, chain, asked.DropInternalSnapshots);
         context.Progress.Change(details => details with { BeforeBytes = top.AllocatedBytes + (left?.AllocatedBytes ?? 0) });
         var above = top;
         if (left is null)
@@ -32,8 +38,9 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         context.Progress.Step = (0, 1);
         try
         {
-            var live = new GuestWork.Merge(Snapshot, Pull: true, asked.BytesPerSecond);
-            return RunningGuest.ResultOf(await runner.ChangeAsync(above.Volume, null, live, () => new VolumeChange.Pull(Snapshot)));
+            var live = new GuestWork.Merge(Snapshot, Pull: true, asked.BytesPerSecond, null, asked.DropInternalSnapshots);
+            var pull = new VolumeChange.Pull(Snapshot, asked.DropInternalSnapshots);
+            return RunningGuest.ResultOf(await runner.ChangeAsync(above.Volume, null, live, () => pull));
         }
         catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
         {
@@ -43,8 +50,16 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         }
     }
 
+    /// <summary>R58: the pull checks this too, but only after the snapshot has been taken.</summary>
+    static void RefuseInternalSnapshots(SnapshotsReply chain)
+    {
+        var interrupted = chain.Snapshots is [{ Name: Snapshot } left, ..] ? left.Volume : null;
+        var lost = (chain.Internal ?? []).Where(layer => layer.Volume == chain.Volume || layer.Volume == interrupted);
+        InternalSnapshots.RefuseLoss(lost, $"disk '{chain.Alias ?? chain.Volume}' was not compacted");
+    }
+
     /// <returns>The disk's top, and the snapshot of an interrupted run if the compaction can continue with it.</returns>
-    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(VolumeReply top)
+    async Task<(VolumeReply Top, VolumeReply? Left)> ResumeAsync(VolumeReply top, SnapshotsReply chain, bool? dropsInternalSnapshots)
     {
         var disk = await DiskCatalog.SummaryAsync(node, top.Volume);
         if (disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == Snapshot) is not { } left)
@@ -57,13 +72,15 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
                 + $"needs that name. If you do not need it, run 'spm snapshot delete {Shell.Word(top.Volume)} "
                 + $"{Shell.Word(Snapshot)}' first.");
         }
-        if (left.Volume == top.Parent)
+        var isNewest = left.Volume == top.Parent;
+        if (isNewest && chain.Internal?.Any(layer => layer.Volume == top.Volume) != true)
         {
             return (top, left);
         }
-        // A newer snapshot lies above it, so pulling it would not compact the layer that the guest writes to.
-        await runner.RunAsync(new DeleteSnapshotRequest(Snapshot) { Disk = top.Volume });
-        return (top, null);
+        // Pulling it would not compact the layer that the guest writes to, or would corrupt that layer's internal snapshots.
+        var deletion = new DeleteSnapshotRequest(Snapshot, DropInternalSnapshots: dropsInternalSnapshots) { Disk = top.Volume };
+        var merged = await runner.RunAsync(deletion);
+        return (isNewest ? RunningGuest.ResultOf(merged) : top, null);
     }
 
     /// <summary>R51: frees the unused space of the disk's snapshots. It runs first, because the copy may need that space.</summary>

@@ -144,7 +144,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
     async Task<VolumeReply> MoveAsync(MoveDiskRequest asked)
     {
         var target = WithOwnDomain().Domains.Get(asked.To ?? "");
-        var pair = new DomainPair(context, Node.Address, target.Url);
+        var pair = new DomainPair(context, Node.Address, target.Url) { DropsInternalSnapshots = asked.DropInternalSnapshots };
         await pair.RefuseNamesakeAsync(asked.Disk, target.Name);
         return await pair.MoveAsync(asked.Disk, asked.BytesPerSecond, needsSnapshots: true);
     }

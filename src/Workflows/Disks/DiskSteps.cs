@@ -17,7 +17,8 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         ResizeDiskRequest asked => ResizeAsync(asked),
         SnapshotDiskRequest asked => SnapshotAsync(asked with { Name = SnapshotList.Checked(asked.Name, "snapshot") }),
         DeleteSnapshotRequest asked => DeleteSnapshotAsync(asked),
-        RevertDiskRequest asked => AskSpmAsync(new VolumeChange.Revert(asked.Snapshot) { Volume = asked.Disk, Request = asked.Request }),
+        RevertDiskRequest asked => AskSpmAsync(
+            new VolumeChange.Revert(asked.Snapshot, asked.DropInternalSnapshots) { Volume = asked.Disk, Request = asked.Request }),
         ProtectDiskRequest asked => ProtectAsync(asked),
         DeleteDiskRequest asked => DeleteAsync(asked),
         _ => throw new InvalidOperationException("the operation has several steps"),
@@ -85,9 +86,9 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         {
             await DependentGuests.RefuseSnapshotReadersAsync(context, node.Address, asked);
         }
-        return await ChooseAsync(
-            asked.Disk, asked.Request!, new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond),
-            () => asked.Pull ? throw VolumeMerge.PullNeedsGuest : new VolumeChange.DeleteSnapshot(asked.Snapshot));
+        var live = new GuestWork.Merge(asked.Snapshot, asked.Pull, asked.BytesPerSecond, null, asked.DropInternalSnapshots);
+        var stopped = new VolumeChange.DeleteSnapshot(asked.Snapshot, asked.DropInternalSnapshots);
+        return await ChooseAsync(asked.Disk, asked.Request!, live, () => asked.Pull ? throw VolumeMerge.PullNeedsGuest : stopped);
     }
 
     async Task<TaskReply> ResizeAsync(ResizeDiskRequest asked)

@@ -37,7 +37,7 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
         {
             context.Stop.ThrowIfCancellationRequested();
             context.Progress.Step = ((double)index / steps.Count, 1.0 / steps.Count);
-            await RunAsync(step, asked.BytesPerSecond);
+            await RunAsync(step, asked);
         }
         var left = (await AskAsync(source, new ListVolumesRequest())).Count;
         context.Progress.Change(details => details with { Left = left });
@@ -89,9 +89,10 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
         throw Refusal.Conflict($"{problem}. Nothing was changed. Run 'spm domain attach' on every host first.");
     }
 
-    async Task RunAsync(DrainStep step, long bytesPerSecond)
+    async Task RunAsync(DrainStep step, DrainDomainRequest asked)
     {
-        var (volume, pair) = (step.Volume, new DomainPair(context, source.Url, step.To.Url));
+        var volume = step.Volume;
+        var pair = new DomainPair(context, source.Url, step.To.Url) { DropsInternalSnapshots = asked.DropInternalSnapshots };
         string? error = null;
         try
         {
@@ -104,7 +105,7 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
             }
             else
             {
-                await pair.MoveAsync(volume.Volume, bytesPerSecond, needsSnapshots: true);
+                await pair.MoveAsync(volume.Volume, asked.BytesPerSecond, needsSnapshots: true);
             }
         }
         catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)

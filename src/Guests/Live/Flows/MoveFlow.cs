@@ -34,6 +34,8 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
                 "volumes cannot be moved to local storage: use 'spm volume backup', then 'spm volume restore' there.")
                 : Refusal.Invalid($"{move.To} is a node of the pool that already has the volume.");
         }
+        await Snapshots(move.DropInternalSnapshots)
+            .RefuseRemovalAsync([disk.Top], "the disk was not moved", "A move keeps them while the guest is off.");
         var domain = await other.AskAsync(new GetDomainRequest());
         await new CopyEstimate(Host, guest, disk).RequireMoveAsync(MaintenanceSpace.Of(domain));
         await Host.AskSpmAsync(Work, new LiveStep.Departure(disk.Top.Uuid));
