@@ -176,7 +176,12 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
             return to;
         }
         await using var target = context.Connect(to);
-        return (await target.HostsAsync()).FirstOrDefault(host => host.Name == hostName && host.State != "free")?.Url
-            ?? throw Refusal.Conflict($"the disk is in use on '{hostName}', which has no node of domain '{name}'. Attach it there.");
+        var there = (await target.HostsAsync()).FirstOrDefault(host => host.Name == hostName && host.State != "free");
+        if (there?.Url is not { } url)
+        {
+            throw Refusal.Conflict($"the disk is in use on '{hostName}', which has no node of domain '{name}'. Attach it there.");
+        }
+        // The guest's node uses this address within its own machine.
+        return there.RequiresTls ? ShownAddress.WithoutTls(url) : url;
     }
 }
