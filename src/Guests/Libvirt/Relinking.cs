@@ -77,7 +77,7 @@ sealed class Relinking(
             {
                 await metadata.RecordAsync(stored.Uuid);
             }
-            // R58: a revert would put the former path back, and fail.
+            // R63: a revert would put the former path back, and fail.
             await host.Libvirt.UpdateSnapshotsAsync(
                 stored.Uuid, disk => Follows(disk) ? DiskElements.Renewed(disk, elements.Element(top, all, disk.ReadOnly)) : null);
         }

@@ -1,6 +1,6 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>R58: refuses an operation that would lose the snapshots inside a qcow2 image, unless the caller has confirmed that.</summary>
+/// <summary>R63: refuses an operation that would lose the snapshots inside a qcow2 image, unless the caller has confirmed that.</summary>
 /// <remarks>Call it before the operation's first change. Recovery does not call it, because it completes what was admitted.</remarks>
 /// <param name="Read">Reads the names from the image of a thin volume.</param>
 sealed record InternalSnapshots(Func<VolumeInfo, Task<IReadOnlyList<string>>> Read, bool IsConfirmed = false)

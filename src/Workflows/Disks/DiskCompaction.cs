@@ -50,7 +50,7 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         }
     }
 
-    /// <summary>R58: the pull checks this too, but only after the snapshot has been taken.</summary>
+    /// <summary>R63: the pull checks this too, but only after the snapshot has been taken.</summary>
     static void RefuseInternalSnapshots(SnapshotsReply chain)
     {
         var interrupted = chain.Snapshots is [{ Name: Snapshot } left, ..] ? left.Volume : null;

@@ -32,7 +32,7 @@ sealed class VolumeMerge(WorkflowContext context, IStoragePool pool)
         }
     }
 
-    /// <summary>R58: a guest's node checks one layer at a time, and would refuse only halfway through the chain.</summary>
+    /// <summary>R63: a guest's node checks one layer at a time, and would refuse only halfway through the chain.</summary>
     async Task RefuseLiveCollapseAsync(string volume, bool pull)
     {
         SnapshotsReply chain;

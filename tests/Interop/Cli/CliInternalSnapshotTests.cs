@@ -18,7 +18,7 @@ public sealed class CliInternalSnapshotTests : IDisposable
     [InlineData("volume merge db", "top")]
     [InlineData("volume collapse db", "top middle")]
     [InlineData("snapshot revert db first --yes", "top middle")]
-    public async Task R58_a_removed_layer_is_named_with_its_internal_snapshots_and_needs_a_confirmation(string line, string lost)
+    public async Task R63_a_removed_layer_is_named_with_its_internal_snapshots_and_needs_a_confirmation(string line, string lost)
     {
         var (bottom, command) = (await CreateAsync(), line.Split(' '));
         var before = await ContentsAsync();

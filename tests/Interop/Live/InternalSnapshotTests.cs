@@ -4,7 +4,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Live;
 
-/// <summary>R58: the internal snapshots that a running guest's QEMU has taken.</summary>
+/// <summary>R63: the internal snapshots that a running guest's QEMU has taken.</summary>
 [Trait("suite", "guests")]
 public sealed class InternalSnapshotTests
 {
@@ -13,7 +13,7 @@ public sealed class InternalSnapshotTests
     [Theory]
     [InlineData("block")]
     [InlineData("file", Explicit = true)]
-    public async Task R58_live_operations_keep_internal_snapshots_or_need_a_confirmation(string kind)
+    public async Task R63_live_operations_keep_internal_snapshots_or_need_a_confirmation(string kind)
     {
         await using var pool = await LivePool.StartAsync(kind, 1, "db");
         await pool.Guest.StartAsync(pool.Host);

@@ -29,7 +29,7 @@ abstract class CopyFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     /// </summary>
     protected abstract ReserveWatch? WatchReserve(VolumeInfo marked);
 
-    /// <summary>R58: a block job copies only the present content of an image.</summary>
+    /// <summary>R63: a block job copies only the present content of an image.</summary>
     protected InternalSnapshots Snapshots(bool? isDropConfirmed) => new(async volume =>
     {
         using var image = Host.Volumes.OpenImage(volume.Uuid);
