@@ -73,6 +73,9 @@ public sealed record StatusReply(
     /// <summary>The encryption of each block device of a domain on LUNs. Null from nodes up to version 1.3.0.</summary>
     public IReadOnlyList<EncryptionReply>? Encryption { get; init; }
 
+    /// <summary>The version of a shared domain, which rises when all its hosts are upgraded. Null from nodes of 1.4.0.</summary>
+    public int? PoolVersion { get; init; }
+
     /// <summary>The health of the whole domain. Only <c>spm status --json</c> adds it.</summary>
     public HealthReply? Health { get; init; }
 

@@ -26,6 +26,17 @@ public class SuperblockTests
     }
 
     [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void The_pool_version_is_the_version_of_the_sector(int version)
+    {
+        Assert.Equal(RecordError.None, Superblock.TryParse(Resealed(Sector(512), bytes => bytes[8] = (byte)version), Domain, out var parsed));
+        var again = new byte[512];
+        parsed!.Format(again);
+        Assert.Equal((version, version), (parsed.Version, (int)again[8]));
+    }
+
+    [Theory]
     [InlineData(512)]
     [InlineData(4096)]
     public void A_superblock_reads_back_with_its_layout(int size)
@@ -40,7 +51,7 @@ public class SuperblockTests
     {
         var bytes = Sector(512);
         Assert.Equal("SPMSUPR\n"u8.ToArray(), bytes[..8]);
-        Assert.Equal(Convert.FromHexString("01000000"), bytes[8..12]);
+        Assert.Equal(Convert.FromHexString("02000000"), bytes[8..12]);
         Assert.Equal(Convert.FromHexString("00020000" + "04000000" + "99999999222243338444555555555555"), bytes[24..48]);
     }
 
@@ -89,7 +100,7 @@ public class SuperblockTests
         Assert.Equal(RecordError.Empty, Superblock.TryParse(new byte[512], Domain, out _));
         Assert.Equal(RecordError.WrongLength, Superblock.TryParse(sector.AsSpan(0, 511), Domain, out _));
         Assert.Equal(RecordError.OtherPool, Superblock.TryParse(sector, Pool, out _));
-        Assert.Equal(RecordError.UnknownVersion, Superblock.TryParse(Resealed(sector, bytes => bytes[8] = 2), Domain, out _));
+        Assert.Equal(RecordError.UnknownVersion, Superblock.TryParse(Resealed(sector, bytes => bytes[8] = 3), Domain, out _));
         Assert.Equal(RecordError.UnknownFeature, Superblock.TryParse(Resealed(sector, bytes => bytes[16] = 1), Domain, out _));
         Assert.Equal(RecordError.None, Superblock.TryParse(Resealed(sector, bytes => bytes[20] = 1), Domain, out _));
         Assert.Equal(RecordError.OtherSectorSize, Superblock.TryParse(Resealed(sector, bytes => bytes[25] = 16), Domain, out _));

@@ -12,7 +12,7 @@ static class HostProblems
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
         var failedSpm = SpmProblems.FailedSpm(pool);
-        List<ProblemReply?> problems = [.. WithoutHostId(pool), Versions(pool), Joining(pool)];
+        List<ProblemReply?> problems = [.. WithoutHostId(pool), .. VersionProblems.Of(pool), Joining(pool)];
         foreach (var host in pool.Members)
         {
             var problem = pool.ConditionOf(host) switch
@@ -33,6 +33,8 @@ static class HostProblems
     static IEnumerable<ProblemReply> WithoutHostId(PoolState pool) =>
         from report in pool.Reports
         where PoolState.ConditionOf(report.Status) == HostCondition.WithoutHostId
+        // A node that waits for an old one states that cause itself.
+        where report.Warnings.All(warning => warning.Code != ProblemCode.Versions)
         let name = report.Status.Name
         select new ProblemReply(
             ProblemCode.NoHostId, Severity.Critical, $"'{name}' does not hold its host id",
@@ -135,22 +137,6 @@ static class HostProblems
         return new(ProblemCode.Maintenance, Severity.Note, title, $"{title}, and will not become the SPM", NoSuccessor.Remedy(host.Name))
         {
             Hosts = [host.Name],
-        };
-    }
-
-    static ProblemReply? Versions(PoolState pool)
-    {
-        var running = pool.Members.Where(host => host is { Build: not null, State: "live" }).ToList();
-        var builds = running.GroupBy(host => host.Build, host => host.Name).ToList();
-        if (builds.Count < 2)
-        {
-            return null;
-        }
-        var list = string.Join("; ", builds.Select(same => $"{same.Key} on {Words.Names([.. same])}"));
-        return new(ProblemCode.Versions, Severity.Note, "the hosts run different versions",
-            $"the hosts run different versions: {list}. Update them one at a time", "spm host list")
-        {
-            Hosts = running.ConvertAll(host => host.Name),
         };
     }
 }

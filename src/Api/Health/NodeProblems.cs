@@ -30,6 +30,7 @@ static class NodeProblems
         [ProblemCode.Unreachable] = ("hosts cannot reach each other", "spm host list"),
         [ProblemCode.Watchdog] = ("a host is not guarded by a watchdog", "spm doctor"),
         [ProblemCode.LateWrite] = ("a former SPM has written late", "spm events --kind stale-write"),
+        [ProblemCode.Versions] = ("a node waits for the upgrade of another host", "spm host list"),
         [ProblemCode.Node] = ("a node needs attention", "spm status --on HOST"),
     };
 

@@ -38,6 +38,11 @@ sealed class Membership(
 
     public OpenTerms Terms => field ??= new OpenTerms(this);
 
+    public PoolVersion Version => field ??= new PoolVersion(this);
+
+    /// <summary>The host records as they were last read.</summary>
+    public IReadOnlyList<HostRecordPair> Records => known;
+
     /// <summary>This host's SPM preference and maintenance state.</summary>
     public HostPreferences Preferences => preferences;
 

@@ -6,31 +6,44 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <remarks>
 /// Little-endian, one sector, UUIDs as in RFC 9562.
 /// <code>
-///  0 u64 magic "SPMSUPR" LF   8 u32 version 1          12 u32 CRC-32C of the sector
+///  0 u64 magic "SPMSUPR" LF   8 u32 pool version       12 u32 CRC-32C of the sector
 /// 16 u32 incompatible flags   20 u32 compatible flags   24 u32 sector size   28 u32 number of regions
 /// 32 16B pool uuid            48 16B domain uuid        64..127 zero
 /// 128 regions, 32 bytes each, at most 12:  0 u32 kind   4 u32 zero   8 u64 offset   16 u64 size   24 u64 zero
 /// 512.. zero
 /// </code>
-/// An unknown incompatible flag rejects the domain, because it protects data that this release would destroy. Unknown compatible flags and
-/// region kinds are ignored and not preserved. After creation, only a repair writes this sector.
+/// R41: an unknown pool version rejects the domain. So does an incompatible flag, but the repair of every release erases that, so it locks
+/// no program out. Unknown compatible flags and region kinds are ignored and not preserved. After creation, only a repair and a rise of the
+/// pool version write this sector.
 /// </remarks>
 /// <param name="Pool">The pool's UUID, which every other record in this volume repeats.</param>
 /// <param name="Domain">The domain's UUID, which is also the name of its volume group.</param>
 public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
 {
     public const ulong Magic = 0x0A525055534D5053;
-    public const uint Version = 1;
+
+    /// <summary>The pool version of the releases up to 1.4.0.</summary>
+    public const int FirstVersion = 1;
+
+    /// <summary>The pool version of the releases from 1.5.0 on.</summary>
+    public const int NewestVersion = 2;
 
     private const int RegionTableOffset = 128;
     private const int RegionBytes = 32;
     private const int MostRegions = (512 - RegionTableOffset) / RegionBytes;
 
+    /// <summary>R41: a program that does not know this version cannot open the domain.</summary>
+    public int Version { get; init; } = NewestVersion;
+
+    /// <summary>An adopted domain may become a further one of a pool that is not upgraded yet. Its SPM raises the version.</summary>
+    public static Superblock OfAdopted(Guid pool, Guid domain, int sectorSize) =>
+        new(pool, domain, SpmLayout.Create(sectorSize)) { Version = FirstVersion };
+
     /// <param name="sector">One sector of the layout's size.</param>
     public void Format(Span<byte> sector)
     {
         ArgumentOutOfRangeException.ThrowIfNotEqual(sector.Length, Layout.SectorSize);
-        SectorSeal.Open(sector, Magic, Version);
+        SectorSeal.Open(sector, Magic, (uint)Version);
         BinaryPrimitives.WriteUInt32LittleEndian(sector[24..], (uint)Layout.SectorSize);
         BinaryPrimitives.WriteUInt32LittleEndian(sector[28..], 4);
         SectorSeal.WriteUuid(sector, 32, Pool);
@@ -48,7 +61,7 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     public static RecordError TryParse(ReadOnlySpan<byte> sector, Guid? domain, out Superblock? superblock)
     {
         superblock = null;
-        var error = SectorSeal.Check(sector, Magic, Version);
+        var error = CheckSeal(sector);
         if (error != RecordError.None)
         {
             return error == RecordError.WrongChecksum && IsOfOtherSectorSize(sector) ? RecordError.OtherSectorSize : error;
@@ -74,8 +87,17 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
             return RecordError.BadField;
         }
 
-        superblock = new Superblock(SectorSeal.ReadUuid(sector, 32), SectorSeal.ReadUuid(sector, 48), layout!);
+        superblock = new Superblock(SectorSeal.ReadUuid(sector, 32), SectorSeal.ReadUuid(sector, 48), layout!)
+        {
+            Version = BinaryPrimitives.ReadInt32LittleEndian(sector[8..]),
+        };
         return RecordError.None;
+    }
+
+    private static RecordError CheckSeal(ReadOnlySpan<byte> sector)
+    {
+        var error = SectorSeal.Check(sector, Magic, NewestVersion);
+        return error == RecordError.UnknownVersion ? SectorSeal.Check(sector, Magic, FirstVersion) : error;
     }
 
     /// <summary>
@@ -86,7 +108,7 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     {
         var written = BinaryPrimitives.ReadUInt32LittleEndian(sector[24..]);
         return sector.Length == 4096
-            ? written == 512 && SectorSeal.Check(sector[..512], Magic, Version) == RecordError.None
+            ? written == 512 && CheckSeal(sector[..512]) == RecordError.None
             : written == 4096;
     }
 

@@ -75,6 +75,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public RevertHalt Halt => field ??= new RevertHalt(ControlArea, volumes, guests, RevertRecord, clock, log);
 
+    /// <summary>R41: whether the host's main domain has the newest pool version. Only a further domain has to ask.</summary>
+    public Func<Task<bool>> HasMainRisen { get; init; } = () => Task.FromResult(true);
+
+    public VersionGate Gate => field ??= new VersionGate(membership, HasMainRisen, clock, log);
+
     /// <summary>Checks that other hosts can use this node's address; null if it has none.</summary>
     public Reachability? Reach => field ??= Address is { } address ? new Reachability(membership, address, log) : null;
 
@@ -194,7 +199,15 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             await volumes.DropUnmarkedAsync();
             try
             {
-                await membership.JoinAsync(stop);
+                if (!first)
+                {
+                    await membership.JoinAsync(stop);
+                }
+                else if (!await Gate.TryJoinAsync(stop))
+                {
+                    await PauseAsync(RejoinPause, stop);
+                    continue;
+                }
             }
             catch (Refusal refusal) when (!first || refusal.Code == RefusalCode.Unavailable)
             {
@@ -345,6 +358,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                     await pool.TendAsync();
                 }
                 await volumes.TendAsync(membership.Generation);
+                await Gate.TendAsync(leader.Role?.Term?.Fence);
             }
             catch (Exception later) when (later is IOException or Refusal)
             {

@@ -102,6 +102,7 @@ sealed class NodeService : INodeService
             VacantSeconds = node.SpmRole?.VacantFor is { } vacant ? Math.Round(vacant.TotalSeconds, 1) : null,
             WhyNoSuccessor = silence?.WhyNoSuccessor,
             Encryption = node.Volumes.Encryption,
+            PoolVersion = node.Membership.Version.Current,
             RequiresTls = node.Membership.Identity.RequiresTls,
             LeaderRequiresTls = record is not null && node.Messages?.TlsOf(record.Host, record.Generation) == "only",
         };

@@ -48,6 +48,7 @@ static class NodeWarnings
                 $"{stale} stale metadata write(s) of a former SPM were found on the LUN and replaced from memory; "
                 + "a host is hanging or its storage delays writes");
         }
+        Add(ProblemCode.Versions, Bad, node.Gate.Problem);
         Add(ProblemCode.Unreachable, Bad, node.Reach?.Problem);
         if (node.StateProblem() is { } state)
         {

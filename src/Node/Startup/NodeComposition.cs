@@ -64,6 +64,7 @@ static class NodeComposition
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
             RevertRecord = new RevertRecord(controlArea.Uuid, [options.State, sockets], log),
+            HasMainRisen = () => HasMainRisenAsync(options),
         };
         metrics.Readings = page.OncePerScrape(() => Read(node));
         page.Volumes = () => node.Pool?.SampleVolumes() ?? [];
@@ -83,6 +84,17 @@ static class NodeComposition
             .. parts.Background, .. sleep,
             new("host messaging", stop => peers.RunAsync(service, stop)), new("certificate authority", authority.RunAsync),
         ]);
+    }
+
+    /// <exception cref="Refusal">The main domain's node does not answer.</exception>
+    static async Task<bool> HasMainRisenAsync(NodeOptions options)
+    {
+        if (options.MainNode() is not { } url)
+        {
+            return true;
+        }
+        await using var main = new NodeClient(url, TimeSpan.FromSeconds(5));
+        return (await main.StatusAsync()).PoolVersion >= Superblock.NewestVersion;
     }
 
     static GuestOperations CreateGuestOperations(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)

@@ -51,6 +51,9 @@ sealed class NodeOptions
     /// <summary>Not a setting: reads the addresses of the nodes of this host's other shared domains.</summary>
     internal Func<IEnumerable<string>> OtherNodes { get; set; } = () => [];
 
+    /// <summary>Not a setting: reads the address of the node of this host's main domain; null if this node is that one.</summary>
+    internal Func<string?> MainNode { get; set; } = () => null;
+
     /// <summary>The URL to advertise to other hosts instead of the listening address.</summary>
     public string? AdvertiseUrl { get; set; }
 

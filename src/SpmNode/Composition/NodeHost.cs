@@ -85,6 +85,7 @@ static class NodeHost
         // The setting describes the host, so that of node.json holds for all its domains.
         options.RestartGuests |= attached is not null && HostDomains.Read().Find(DomainSet.First)?.Options.RestartGuests == true;
         options.OtherNodes = () => HostDomains.Read().Beside(options).Select(other => other.Url);
+        options.MainNode = () => HostDomains.Read().MainBeside(options)?.Url;
         var listener = new Lazy<Socket>(() => Listen(options.Listen));
         try
         {

@@ -66,6 +66,10 @@ static class DomainList
             return ReportUnavailable(rows);
         }
         Print(rows);
+        foreach (var same in rows.Where(row => row.Status?.PoolVersion is not null).GroupBy(row => row.Status!.PoolVersion, row => row.Name))
+        {
+            Console.Out.WriteLine($"pool version ({string.Join(", ", same)}): {same.Key}");
+        }
         var lines =
             from row in rows
             from problem in row.Status?.Health?.Problems ?? []

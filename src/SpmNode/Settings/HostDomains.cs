@@ -59,6 +59,9 @@ sealed partial class HostDomains
     public IEnumerable<HostDomain> Beside(NodeOptions node) =>
         Of(node) is { } own ? All.Where(other => other.Name != own.Name && !other.IsLocal) : [];
 
+    /// <summary>R41: the host's home domain, if it is a shared one other than the node's own.</summary>
+    public HostDomain? MainBeside(NodeOptions node) => Beside(node).FirstOrDefault(other => other.Name == Home.Name);
+
     static HostDomain Load(string name)
     {
         try

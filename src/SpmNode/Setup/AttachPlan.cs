@@ -67,7 +67,7 @@ sealed class AttachPlan(
         var preparation = await kind.PrepareHostAsync(address.Given, address.SectorSize, choice.Creates);
         var wanted = NewDomain.ForSite(
             kind, home.IoTimeoutSeconds > 0 ? home.IoTimeoutSeconds : 10,
-            home.Kind == "block" && kind.Name == "block" ? home.WatchdogTimeoutSeconds : null);
+            home.Kind == "block" && kind.Name == "block" ? home.WatchdogTimeoutSeconds : null) with { IsFurther = true };
         var watchdog = choice.Config is not null && choice.Watchdog is null ? new(options.Watchdog, options.Watchdog)
             : !preparation.NeedsWatchdog ? new("none", "not needed")
             : WatchdogSharing.Plan(choice.Watchdog, found?.IoTimeoutSeconds ?? wanted.IoTimeoutSeconds,

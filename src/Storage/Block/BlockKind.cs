@@ -50,7 +50,7 @@ sealed class BlockKind : IStorageKind
             wanted.Wipe, wanted.Wait)
         {
             Others = [.. (address.Devices ?? []).Select(LunAccess.PathOf)], IsQuickTakeover = wanted.IsQuickTakeover,
-            IsGuarded = wanted.IsGuarded,
+            IsGuarded = wanted.IsGuarded, PoolVersion = wanted.PoolVersion,
         };
         using var device = LunAccess.OpenLun(where, readOnly: false, address.SectorSize, devices: options.Others);
         var made = await LunAccess.Creator(device).CreateAsync(options);

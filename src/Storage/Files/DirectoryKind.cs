@@ -74,7 +74,8 @@ sealed class DirectoryKind : IStorageKind
         var path = await CreateAsync(where, new FileDomainOptions(
             wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds,
             wanted.Typed.Contains("--watchdog-timeout") ? wanted.WatchdogTimeoutSeconds : 0,
-            address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source));
+            address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source,
+            wanted.PoolVersion));
         await using var made = new DirectoryPlace(path).OpenReader();
         return await made.AskAsync(new GetDomainRequest());
     }

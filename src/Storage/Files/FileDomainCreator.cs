@@ -8,7 +8,7 @@ namespace OvirtSpm.Storage.Files;
 /// <param name="Source">The mount source, which is recorded as oVirt's REMOTE_PATH.</param>
 sealed record FileDomainOptions(
     Guid Domain, string Description = "", int IoTimeoutSeconds = 10, int WatchdogTimeoutSeconds = 0, int SectorSize = 512,
-    string Type = "LOCALFS", string Source = "");
+    string Type = "LOCALFS", string Source = "", int PoolVersion = Superblock.NewestVersion);
 
 /// <summary>
 /// Creates a domain as one subdirectory, which appears atomically when it is complete. The parent may have other contents.
@@ -81,7 +81,7 @@ sealed class FileDomainCreator(IShare parent, TimeProvider clock, IChoice choice
             }
             ILeaseArea Whole(int index) => areas[index].Window(0, areas[index].SizeBytes);
             await new NewControlArea(Whole(0), Whole(1), Whole(2), Whole(3), options.Domain, RandomIdentity.Guid(choice))
-                .FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
+                .FormatAsync(options.PoolVersion, options.IoTimeoutSeconds, clock.GetUtcNow());
         }
         finally
         {

@@ -93,7 +93,7 @@ public sealed class MonthTests : IDisposable
         foreach (var host in day == 12 ? Pool.Hosts : [])
         {
             await month.StopAsync(host);
-            host.Build = "1.4.0";
+            host.Build = "1.5.1";
             await month.StartAsync(host);
         }
     }

@@ -41,6 +41,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
     public IPoolSource SeenFrom(int hostId) => new Source(this, this[hostId]);
 
+    public int PoolVersion { get; set; } = 1;
+
     public async Task<HealthReply> JudgeAsync(int on = 1) => ProblemList.Of(await new HealthSurvey(SeenFrom(on), clock).ReadAsync());
 
     Task DelayAsync(TimeSpan time) => Task.Delay(time, clock);
@@ -55,6 +57,7 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
             LeaderSilentSeconds: LeaderSilentSeconds)
         {
             RestartingSeconds = host.RestartingSeconds, JoinedSeconds = host.JoinedSeconds, VacantSeconds = VacantSeconds,
+            PoolVersion = PoolVersion,
         };
         var guests = Guests.FindAll(guest => guest.HostId == host.Id)
             .ConvertAll(guest => new GuestReply(guest.Name, "qmp", "running", [new(guest.Volume, "quiet", 1, 1, 1, 0, null, null, [])]));
@@ -113,7 +116,7 @@ sealed class TestHost(int id)
 
     public string State { get; set; } = "live";
 
-    public string Build { get; set; } = "1.3.0";
+    public string Build { get; set; } = "1.5.0";
 
     public double Since { get; set; } = 600;
 

@@ -1,4 +1,6 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.OnDisk;
@@ -38,6 +40,33 @@ public sealed class DomainRepairTests
             Assert.Empty(await RepairAsync(lun, [archive]));
             await AssertIntactAsync(pool, lun);
         }
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(1, true)]
+    [InlineData(2, true)]
+    public async Task R41_a_repair_keeps_the_pool_version(int version, bool areBothLost)
+    {
+        var lun = (await RepairFixture.CreateAsync()).Lun.Copy();
+        var domain = await PoolDomain.OpenAsync(lun);
+        await new HostRecordStore(domain).PublishAsync(sequence => new HostRecord(
+            domain.Superblock.Pool, 7, 1, sequence, Guid.Empty, Guid.Empty, "h7", "http://h7", version == 1 ? "1.4.0" : "1.5.0",
+            WatchdogKind.None, 0, 1), 7);
+        var sector = new byte[lun.SectorSize];
+        await domain.Spm.WriteAsync(SpmLayout.SuperblockOffsetBytes, sector);
+        if (!areBothLost)
+        {
+            (domain.Superblock with { Version = version }).Format(sector);
+        }
+        await domain.Spm.WriteAsync(SpmLayout.SuperblockCopyOffsetBytes, sector);
+
+        lun = lun.Copy();
+        Assert.Empty(await RepairAsync(lun, []));
+
+        var repaired = await PoolDomain.OpenAsync(lun.Copy());
+        Assert.Equal((version, Formats.RecordError.None), (repaired.Superblock.Version, repaired.SuperblockError));
     }
 
     [Theory]

@@ -35,6 +35,9 @@ sealed class NodeCluster : IAsyncDisposable
 
     public bool KillTimer { get; private init; }
 
+    /// <summary>The program of the nodes that are started from now on.</summary>
+    public string Program { get; set; } = CliSpm.Program;
+
     /// <param name="killTimer">False: the kernel does not kill an SPM at its deadline, so that a test sees it wake.</param>
     /// <param name="device">The LUN is a block device, so that the kernel can hold writes back (<see cref="Faults.WriteHold"/>).</param>
     public static async Task<NodeCluster> CreateAsync(
@@ -93,6 +96,9 @@ sealed class NodeCluster : IAsyncDisposable
         return new ToolOutcome(ended.ExitCode, ended.Output, ended.Error);
     }
 
+    /// <summary>The caller creates the domain at <see cref="Lun"/>.</summary>
+    public static NodeCluster Empty() => new() { KillTimer = true };
+
     /// <summary>Over a domain that is there already.</summary>
     public static NodeCluster On(string lun, string domain) => new() { Lun = lun, Domain = domain, KillTimer = true };
 
@@ -106,7 +112,7 @@ sealed class NodeCluster : IAsyncDisposable
     {
         var process = await (TestGateway.IsWanted
             ? TestGateway.StartNodeAsync(this, hostId, more)
-            : Children.StartAsync($"host{hostId}", CliSpm.Program, [.. Arguments(hostId, port: port), .. more]));
+            : Children.StartAsync($"host{hostId}", Program, [.. Arguments(hostId, port: port), .. more]));
         var node = new TestNode(this, hostId, process, more);
         lock (nodes)
         {

@@ -80,6 +80,12 @@ internal sealed class PoolHost
     /// <summary>The program that its next start runs.</summary>
     public SimBuild Build { get; set; }
 
+    /// <summary>R41: the version that its next start writes into its host record.</summary>
+    public string Release { get; set; } = "1.5.0";
+
+    /// <summary>R41: whether its main domain has the newest pool version.</summary>
+    public bool HasMainRisen { get; set; } = true;
+
     public IEnumerable<SimGuest> Guests => guests.Values;
 
     public bool IsUp => process is { IsDead: false };
@@ -302,7 +308,7 @@ internal sealed class PoolHost
         var lun = new SimLun(Path, life) { Refused = OnLockRefused };
         var domain = Domain = await PoolDomain.OpenAsync(lun);
         var build = Build;
-        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, "sim") { SparesDeposed = build == SimBuild.Current };
+        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, Release) { SparesDeposed = build == SimBuild.Current };
         // C14: the forgotten machine starts with its saved host id just while its successor's node restarts.
         if (forgottenMachine is { } old && (await new HostRecordStore(domain).ReadAsync(Id)).Newest?.MachineId == machine
             && await new HostIdOwnership(domain, identity with { MachineId = old }).IsRecordedAsync())
@@ -348,6 +354,7 @@ internal sealed class PoolHost
         var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)
         {
             Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
+            HasMainRisen = () => Task.FromResult(HasMainRisen),
             Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };
         _ = world.Options.IsQuick ? AnnounceAsync(membership, clock, build) : null;

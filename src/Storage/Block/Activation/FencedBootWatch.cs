@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>R40: ends this host's service of volumes as soon as the metadata shows that its boot was fenced.</summary>
+/// <summary>R40, C18: ends this host's service of volumes as soon as the metadata shows that its boot was fenced.</summary>
 /// <remarks>
 /// An agent may control the wrong machine, or call a suspended one "off". A host that returns within 8 T still holds its host id, so
 /// nothing but the tag tells it that its guests may have been started elsewhere.

@@ -21,6 +21,8 @@ sealed record DomainOptions(
     /// <summary>See <see cref="DomainGuard"/>.</summary>
     public bool IsGuarded { get; init; }
 
+    public int PoolVersion { get; init; } = Superblock.NewestVersion;
+
     /// <summary>The size of each metadata area. Tests reduce it, for example so that the ring buffer wraps.</summary>
     public long MetadataAreaBytes { get; init; } = DomainLimits.MetadataAreaBytes;
 }

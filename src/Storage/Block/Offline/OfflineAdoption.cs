@@ -82,7 +82,7 @@ static class OfflineAdoption
         }
         await lun.Data.FlushAsync();
         var spm = new FencedArea(lun.Window(plan.OffsetBytes, SpmLayout.VolumeBytes), fence);
-        foreach (var write in SpmVolumeCreation.Writes(new Superblock(RandomIdentity.Guid(choice), plan.Domain.Uuid, SpmLayout.Create(lun.SectorSize))))
+        foreach (var write in SpmVolumeCreation.Writes(Superblock.OfAdopted(RandomIdentity.Guid(choice), plan.Domain.Uuid, lun.SectorSize)))
         {
             await spm.WriteAsync(write.OffsetBytes, write.Bytes);
         }

@@ -97,7 +97,15 @@ static class RecordRepair
         var layout = SpmLayout.Create(spm.SectorSize);
         var maps = await ReadAsync(spm, layout.ActivationMaps.OffsetBytes, layout.ActivationMapBytes);
         var pool = maps.Chunk(spm.SectorSize).Select(sector => ActivationSector.PoolOf(sector)).FirstOrDefault(found => found is not null);
-        return new Superblock(pool ?? domain, domain, layout);
+        var first = await ReadAsync(spm, layout.HostRecordsFirst.OffsetBytes, layout.HostRecordBytes);
+        var second = await ReadAsync(spm, layout.HostRecordsSecond.OffsetBytes, layout.HostRecordBytes);
+        var records = HostRecordPair.ReadAll(layout, pool ?? domain, first, second);
+        // R41: only the record of a member that is not upgraded shows that the version had not risen.
+        var hasOldMember = records.Any(pair => pair.Newest is not null && Builds.HoldsVersionBack(pair));
+        return new Superblock(pool ?? domain, domain, layout)
+        {
+            Version = hasOldMember ? Superblock.FirstVersion : Superblock.NewestVersion,
+        };
     }
 
     static bool IsDamage(RecordError error) => error is not (RecordError.None or RecordError.UnknownVersion);

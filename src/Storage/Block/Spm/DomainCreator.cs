@@ -225,7 +225,7 @@ sealed class DomainCreator(ILun lun, TimeProvider clock, IChoice choice, string 
         ILeaseArea Window(SpecialVolume special) => lun.Window(Start(group, special), special.RealBytes);
         await new NewControlArea(
             Window(SpecialVolumes.Ids), Window(SpecialVolumes.Leases), Window(SpecialVolumes.ExternalLeases), Window(SpecialVolumes.Spm), options.Domain, NewGuid())
-            .FormatAsync(options.IoTimeoutSeconds, clock.GetUtcNow());
+            .FormatAsync(options.PoolVersion, options.IoTimeoutSeconds, clock.GetUtcNow());
     }
 
     EditOutcome MarkReady(VolumeGroupDraft draft, DomainOptions options, List<(ILun Device, NewPhysicalVolume Made)> others)

@@ -84,7 +84,7 @@ static class OfflineShareAdoption
         await share.CreateFileAsync(staging.At("spm"), SpmLayout.VolumeBytes);
         using (var spm = share.OpenRecords(staging.At("spm"), readOnly: false, storage.Description.BlockSize))
         {
-            foreach (var write in SpmVolumeCreation.Writes(new Superblock(RandomIdentity.Guid(choice), storage.Uuid, SpmLayout.Create(spm.SectorSize))))
+            foreach (var write in SpmVolumeCreation.Writes(Superblock.OfAdopted(RandomIdentity.Guid(choice), storage.Uuid, spm.SectorSize)))
             {
                 await spm.Window(0, spm.SizeBytes).WriteAsync(write.OffsetBytes, write.Bytes);
             }
