@@ -18,6 +18,13 @@ public partial class ArchitectureTests
         ["Terminal", "Workflows", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
     ];
 
+    /// Each of these is one protocol, state machine or interface, whose parts share their state.
+    static readonly string[] LongClasses =
+    [
+        "ResourceLease", "SpmRole", "VolumeGroupDraft", "GuestWatch", "LeaseKeeper", "VolumeExport", "NodeClient", "TailedVolume",
+        "FileActivator",
+    ];
+
     static readonly string Root = Clone.Root;
 
     /// The adapters, the wiring that connects them to the ports, and the commands that work without a node.
@@ -194,10 +201,19 @@ public partial class ArchitectureTests
             .SelectMany(file => file.Lines.Where(line => LeftForLater().IsMatch(line.Text)).Select(line => $"{file.Path}:{line.Number}: {line.Text.Trim()}")),
             "Finish it, refuse it with a message, or leave it out.");
 
+    /// The files NAME.cs and NAME.PART.cs are one class, whose lines count from the namespace on.
     [Fact]
-    public void No_file_in_src_is_longer_than_400_lines() =>
-        AssertNone(SourceFiles("src").Where(file => file.Lines.Count > 400).Select(file => $"{file.Path}: {file.Lines.Count} lines"),
-            "Split it by concern.");
+    public void Only_the_listed_classes_in_src_are_longer_than_400_lines()
+    {
+        static int LengthOf(SourceFile file) =>
+            file.Lines.SkipWhile(line => !line.Text.StartsWith("namespace ", StringComparison.Ordinal)).Count();
+
+        var longer = SourceFiles("src").GroupBy(file => file.Path.Split('.')[0]).Where(parts => parts.Sum(LengthOf) > 400)
+            .Select(parts => Path.GetFileName(parts.Key)).ToList();
+
+        AssertNone(longer.Except(LongClasses), "Move one of its jobs into a class of its own. Do not split it merely to pass.");
+        AssertNone(LongClasses.Except(longer), "Take it out of the list.");
+    }
 
     /// A folder that is not there any more would otherwise be looked at for ever.
     static List<SourceFile> In(IEnumerable<SourceFile> files, string folder)
