@@ -4,15 +4,19 @@ using OvirtSpm.SpmNode.Tests.Surface;
 
 namespace OvirtSpm.SpmNode.Tests.Released;
 
-/// Programs and dashboards that were written for a release go on working.
+/// Programs and dashboards that were written for the last release go on working.
 public sealed class ReleasedApiTests
 {
+    static readonly JsonNode Document = JsonNode.Parse(File.ReadAllText(ReleasedLines.PathOf("openapi.json")))!;
+
     [Fact]
     public async Task Every_route_of_a_release_is_there()
     {
         var now = (await ServedRoute.AllAsync()).Select(route => $"{route}").ToHashSet();
         now.UnionWith(GatewayDocument.Paths.Select(path => $"GET {path}"));
-        ReleasedLines.AssertKept("The routes", ReleasedLines.Of("routes.txt").Where(route => !now.Contains(ServedRoute.Unnamed(route))));
+        var released = Document["paths"]!.AsObject()
+            .SelectMany(path => path.Value!.AsObject().Select(method => $"{method.Key.ToUpperInvariant()} {path.Key}"));
+        ReleasedLines.AssertKept("The routes", ReleasedLines.StillOffered(released).Where(route => !now.Contains(ServedRoute.Unnamed(route))));
     }
 
     [Fact]
@@ -23,21 +27,11 @@ public sealed class ReleasedApiTests
             && !(now.TryGetValue(words[0], out var same) && same[1] == words[1] && !words.Skip(2).Except(same.Skip(2)).Any())));
     }
 
-    [Theory]
-    [InlineData("099f00d")]
-    [InlineData("76d3736")]
-    [InlineData("e392aff2")]
-    [InlineData("1255699d")]
-    [InlineData("d099d389")]
-    public void Every_JSON_field_of_a_release_is_there_with_its_type(string release)
+    [Fact]
+    public void Every_JSON_field_of_a_release_is_there_with_its_type()
     {
-        var document = JsonNode.Parse(File.ReadAllText(Path.Combine(Clone.Root, "src", "Api", "openapi.json")))!;
-        bool IsKept(string schema, string name, string type) =>
-            document["components"]!["schemas"]![schema]?["properties"]?[name] is { } field
-            && (type == "-" || $"{field["$ref"]}".EndsWith($"/{type}", StringComparison.Ordinal)
-                || field["type"]?.ToJsonString().Contains($"\"{type}\"", StringComparison.Ordinal) == true);
-        ReleasedLines.AssertKept("The JSON fields", ReleasedLines.Of($"{release}/fields.txt")
-            .Where(line => line.Split(' ') is not [var schema, var name, var type] || !IsKept(schema, name, type)));
+        var now = FieldsOf(JsonNode.Parse(File.ReadAllText(Clone.At("src/Api/openapi.json")))!);
+        ReleasedLines.AssertKept("The JSON fields", ReleasedLines.StillOffered(FieldsOf(Document)).Except(now));
     }
 
     /// A query for a quantile adds the buckets of old and new nodes up.
@@ -47,5 +41,31 @@ public sealed class ReleasedApiTests
         var samples = ExpositionReader.Read(await NodePage.ReadAsync()).Samples;
         ReleasedLines.AssertKept("The buckets", ReleasedLines.Of("buckets.txt").Where(line => line.Split(' ') is var words
             && !samples.Where(sample => sample.Name == $"{words[0]}_bucket").Select(sample => sample.Labels["le"]).SequenceEqual(words.Skip(1))));
+    }
+
+    /// <returns>A line for each field: its schema, its name and its type.</returns>
+    static IEnumerable<string> FieldsOf(JsonNode document)
+    {
+        foreach (var (schema, definition) in document["components"]!["schemas"]!.AsObject())
+        {
+            foreach (var (name, field) in definition!["properties"]?.AsObject() ?? [])
+            {
+                yield return $"{schema} {name} {TypeOf(field as JsonObject)}";
+            }
+        }
+    }
+
+    /// <summary>Whether a field may be null does not count.</summary>
+    static string TypeOf(JsonObject? field)
+    {
+        if (field?["type"] is JsonArray types)
+        {
+            return string.Join('|', types.Select(type => $"{type}").Where(type => type != "null"));
+        }
+        if (field?["oneOf"] is JsonArray choices)
+        {
+            return string.Join('|', choices.Select(choice => TypeOf(choice as JsonObject)).Where(type => type != "null"));
+        }
+        return $"{field?["type"] ?? field?["$ref"]}".Split('/')[^1];
     }
 }

@@ -1,12 +1,18 @@
 namespace OvirtSpm.SpmNode.Tests.Released;
 
-/// <summary>What earlier releases showed to the outside; <c>tests/Shared/Fixtures/released/README.md</c> says how each file was written.</summary>
+/// <summary>What the last release showed to the outside. <c>tests/Shared/Fixtures/released/README.md</c> describes each file.</summary>
 static class ReleasedLines
 {
-    public static IReadOnlyList<string> Of(string file)
+    const string Folder = "tests/Shared/Fixtures/released";
+
+    public static string PathOf(string file) => Clone.At($"{Folder}/803280df/{file}");
+
+    public static IReadOnlyList<string> Of(string file) => StillOffered(File.ReadLines(PathOf(file)));
+
+    /// <summary>The lines that <c>withdrawn.txt</c> does not list.</summary>
+    public static IReadOnlyList<string> StillOffered(IEnumerable<string> released)
     {
-        static string[] Read(string name) => File.ReadAllLines(Path.Combine(AppContext.BaseDirectory, "Fixtures", "released", name));
-        var lines = Read(file).Except(Read("withdrawn.txt")).Where(line => line.Length > 0).ToList();
+        var lines = released.Except(File.ReadLines(Clone.At($"{Folder}/withdrawn.txt"))).Where(line => line.Length > 0).ToList();
         Assert.NotEmpty(lines);
         return lines;
     }
@@ -15,6 +21,6 @@ static class ReleasedLines
     public static void AssertKept(string what, IEnumerable<string> broken)
     {
         var lines = string.Join('\n', broken);
-        Assert.True(lines.Length == 0, $"{what} of a release must go on working. Bring back, beside what replaces it:\n{lines}");
+        Assert.True(lines.Length == 0, $"{what} of the last release must go on working. Bring back, beside what replaces it:\n{lines}");
     }
 }
