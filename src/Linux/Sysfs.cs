@@ -1,3 +1,5 @@
+using OvirtSpm.Linux.Processes;
+
 namespace OvirtSpm.Linux;
 
 /// <summary>Reads device attributes from sysfs.</summary>
@@ -41,17 +43,7 @@ static class Sysfs
     }
 
     /// <summary>Follows symbolic links. A path that does not exist is returned unchanged.</summary>
-    public static string TargetOf(string path)
-    {
-        try
-        {
-            return File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
-        }
-        catch (Exception absent) when (absent is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return path;
-        }
-    }
+    public static string TargetOf(string path) => RealPath.Of(path) ?? path;
 
     /// <returns>Null when there is no such file, or it cannot be read.</returns>
     public static string? Text(string path)

@@ -1,23 +1,25 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Api.Health;
 
 /// <summary>Collects the pool's state. It needs no SPM, and ends in time even if the storage or a host hangs.</summary>
 /// <param name="volumesLast">For how long a list of the volumes is used again, at least.</param>
 sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumesLast = default)
 {
-    readonly SharedRead<IReadOnlyList<HostReply>> hosts = new(pool.HostsAsync, clock);
-    readonly SharedRead<IReadOnlySet<int>?> heldHostIds = new(pool.HeldHostIdsAsync, clock);
+    readonly SharedRun<Task<IReadOnlyList<HostReply>>> hosts = new();
+    readonly SharedRun<Task<IReadOnlySet<int>?>> heldHostIds = new();
     readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
     public async Task<PoolState> ReadAsync()
     {
         Dictionary<string, string> unread = [];
-        var members = await TryAsync("the hosts", hosts, unread) ?? pool.KnownHosts();
+        var members = await TryAsync("the hosts", () => hosts.Join(pool.HostsAsync), unread) ?? pool.KnownHosts();
         var self = pool.Own().Status.HostId;
         var asked = members.Where(host => host.HostId != self).ToList();
         var replies = await Task.WhenAll(asked.Select(host => HostAnswer.AskAsync(pool, host, clock)));
         var answers = asked.Zip(replies).Where(one => one.Second is not null).ToDictionary(one => one.First.HostId, one => one.Second!);
         if (unread.Count == 0 && answers.Values.Any(answer => answer.Report is null)
-            && await TryAsync("the hosts", heldHostIds, unread) is { } held)
+            && await TryAsync("the hosts", () => heldHostIds.Join(pool.HeldHostIdsAsync), unread) is { } held)
         {
             answers = answers.ToDictionary(one => one.Key, one => one.Value with { HasLeft = !held.Contains(one.Key) });
         }
@@ -30,11 +32,11 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         return state with { Disks = await ReadDisksAsync(unread) };
     }
 
-    static async Task<T?> TryAsync<T>(string what, SharedRead<T> read, Dictionary<string, string> unread)
+    async Task<T?> TryAsync<T>(string what, Func<Task<T>> read, Dictionary<string, string> unread)
     {
         try
         {
-            return await read.ReadAsync();
+            return await read().WaitAsync(HostAnswer.Timeout, clock);
         }
         catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
         {
@@ -63,24 +65,5 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
             unread["the volumes"] = $"listing them has taken more than {HostAnswer.Timeout.TotalSeconds:0} s, and goes on";
         }
         return volumes.Last;
-    }
-
-    /// <summary>Concurrent callers share one read, so that reads do not pile up on storage that hangs.</summary>
-    sealed class SharedRead<T>(Func<Task<T>> read, TimeProvider clock)
-    {
-        readonly Lock gate = new();
-        Task<T>? reading;
-
-        public Task<T> ReadAsync()
-        {
-            lock (gate)
-            {
-                if (reading is null or { IsCompleted: true })
-                {
-                    reading = read();
-                }
-                return reading.WaitAsync(HostAnswer.Timeout, clock);
-            }
-        }
     }
 }

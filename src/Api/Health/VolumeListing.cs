@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Api.Health;
 
 /// <summary>The list of volumes that a health verdict uses. A listing that outlasts one verdict serves the next.</summary>
@@ -10,8 +12,7 @@ sealed class VolumeListing(IPoolSource pool, TimeProvider clock, TimeSpan lasts)
     /// <summary>A listing counts as stuck once it has taken this many times as long as the previous one.</summary>
     const int Patience = 4;
 
-    readonly Lock gate = new();
-    Task<DiskIndex>? listing;
+    readonly SharedRun<Task<DiskIndex>> listing = new();
     long beganAt;
     Result? last;
 
@@ -26,7 +27,7 @@ sealed class VolumeListing(IPoolSource pool, TimeProvider clock, TimeSpan lasts)
         }
         try
         {
-            return await Join().WaitAsync(HostAnswer.Timeout, clock);
+            return await listing.Join(ListAsync).WaitAsync(HostAnswer.Timeout, clock);
         }
         catch (TimeoutException) when (last is { } earlier && clock.GetElapsedTime(beganAt) < earlier.Took * Patience)
         {
@@ -40,21 +41,9 @@ sealed class VolumeListing(IPoolSource pool, TimeProvider clock, TimeSpan lasts)
         return age < lasts || age < result.Took * Share;
     }
 
-    Task<DiskIndex> Join()
-    {
-        lock (gate)
-        {
-            if (listing is null or { IsCompleted: true })
-            {
-                beganAt = clock.GetTimestamp();
-                listing = ListAsync();
-            }
-            return listing;
-        }
-    }
-
     async Task<DiskIndex> ListAsync()
     {
+        beganAt = clock.GetTimestamp();
         var disks = new DiskIndex(await pool.VolumesAsync(ListVolumesRequest.WithoutSizes));
         last = new Result(disks, clock.GetTimestamp(), clock.GetElapsedTime(beganAt));
         return disks;

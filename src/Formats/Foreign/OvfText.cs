@@ -1,3 +1,4 @@
+using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 
@@ -16,6 +17,7 @@ public static class OvfText
         {
             throw new InvalidDataException($"its descriptor is larger than {LongestBytes >> 20} MiB");
         }
+        Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
         try
         {
             // Deep nesting would take quadratic time to load, and overflow the stack when its text is read.
@@ -33,7 +35,7 @@ public static class OvfText
         catch (Exception invalid) when (invalid is XmlException or ArgumentException)
         {
             // The parser's message could quote part of a password.
-            throw new InvalidDataException("its descriptor is not well-formed XML, or has a DTD"
+            throw new InvalidDataException("its descriptor is not well-formed XML, is not in the encoding that it declares, or has a DTD"
                 + (invalid is XmlException { LineNumber: > 0 } at ? $" (line {at.LineNumber}, column {at.LinePosition})" : ""));
         }
     }
@@ -50,10 +52,9 @@ public static class OvfText
 
     public static int? Number(this XElement? element, string name) => int.TryParse(element.Field(name), out var number) ? number : null;
 
-    /// <remarks>The byte order mark determines the encoding, because editors change it without updating the XML declaration.</remarks>
     private static XmlReader Open(Stream descriptor)
     {
         descriptor.Position = 0;
-        return XmlReader.Create(new StreamReader(descriptor), new() { DtdProcessing = DtdProcessing.Prohibit });
+        return XmlReader.Create(descriptor, new() { DtdProcessing = DtdProcessing.Prohibit });
     }
 }

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
@@ -11,8 +13,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     public static readonly TimeSpan FenceWait = TimeSpan.FromSeconds(20);
 
     readonly LiveHost host = disks.Host;
-    readonly Lock gate = new();
-    readonly Dictionary<FenceOrder, Task<string?>> fences = [];
+    readonly ConcurrentDictionary<FenceOrder, SharedRun<Task<string?>>> fences = [];
 
     public static string Advice(string holder) => $"If that host is powered off, run 'spm host confirm-dead {Shell.Word(holder)}'";
 
@@ -62,14 +63,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
         {
             return "the file server has not revoked its locks yet";
         }
-        Task<string?>? running;
-        lock (gate)
-        {
-            if (!fences.TryGetValue(order, out running) || running.IsCompleted)
-            {
-                fences[order] = running = FenceAsync(order);
-            }
-        }
+        var running = fences.GetOrAdd(order, _ => new()).Join(() => FenceAsync(order));
         try
         {
             return await running.WaitAsync(FenceWait, host.Clock);

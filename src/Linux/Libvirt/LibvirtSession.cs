@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using OvirtSpm.Coordination;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Orders;
@@ -11,7 +12,7 @@ namespace OvirtSpm.Linux.Libvirt;
 /// <summary>A guest monitoring session over libvirt's API. Images have libvirt's names, such as <c>vda[3]</c>.</summary>
 sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
 {
-    Task<MigrationPhase>? phaseCall;
+    readonly SharedRun<Task<MigrationPhase>> phaseCall = new();
 
     public GuestOrders Orders => field ??= new(ExecuteAsync);
 
@@ -30,7 +31,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
     /// Queries the migration phase. Callers poll and may stop waiting early, so they share a query that is still in progress.
     /// </summary>
     public Task<MigrationPhase> MigrationAsync(CancellationToken stop) =>
-        (phaseCall is { IsCompleted: false } pending ? pending : phaseCall = CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
+        phaseCall.Join(() => CallAsync(Phase, CancellationToken.None)).WaitAsync(stop);
 
     public Task SetThresholdAsync(string node, long offsetBytes, CancellationToken stop) => DoAsync(() =>
     {

@@ -1,21 +1,19 @@
-using Microsoft.Win32.SafeHandles;
+using System.Runtime.InteropServices;
 
 namespace OvirtSpm.Linux.Processes;
 
-static class RealPath
+/// <summary>Resolves all symbolic links in a path, without opening the file.</summary>
+static partial class RealPath
 {
-    const int O_PATH = 0x200000;
+    /// <returns>The absolute path; null if it leads nowhere.</returns>
+    public static string? Of(string path) => realpath(path, buffer: 0);
 
-    /// <summary>Resolves all symbolic links in the path of any kind of file, without opening the file itself.</summary>
-    /// <returns>Null if the path leads nowhere.</returns>
-    public static string? Of(string path)
-    {
-        var descriptor = Libc.open(path, O_PATH | Libc.O_CLOEXEC, 0);
-        if (descriptor < 0)
-        {
-            return null;
-        }
-        using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
-        return new FileInfo($"/proc/self/fd/{descriptor}").LinkTarget;
-    }
+    /// <summary>Like <see cref="Of"/>. The trailing slash makes the kernel perform a pending automount.</summary>
+    /// <exception cref="Refusal">The path leads to no directory.</exception>
+    public static string OfDirectory(string directory) => Of($"{directory}/")
+        ?? throw Refusal.Unavailable($"{directory} cannot be opened: {Errno.Text(Marshal.GetLastPInvokeError())}.");
+
+    /// <remarks>Without a buffer, the C library allocates the result, and the marshaller frees it.</remarks>
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial string? realpath(string path, nint buffer);
 }

@@ -9,8 +9,7 @@ sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvi
     const int MaxPerNotice = 1000;
 
     readonly EventView lun = new(new EventArea(controlArea));
-    readonly Lock guard = new();
-    Task<IReadOnlyList<PoolEvent>> reading = Task.FromResult<IReadOnlyList<PoolEvent>>([]);
+    readonly SharedRun<Task<IReadOnlyList<PoolEvent>>> reading = new();
 
     public EventNoticeReply Take(EventNotice notice) => notice.Events is { Count: <= MaxPerNotice } events
         ? new EventNoticeReply(queue?.Take(new EventNotice(events)) ?? false)
@@ -46,15 +45,8 @@ sealed class NodeEvents(IControlArea controlArea, HistoryQueue? queue, TimeProvi
         }
     }
 
-    /// <summary>Concurrent callers share one read, so that reads do not pile up on an unresponsive device.</summary>
-    Task<IReadOnlyList<PoolEvent>> ReadAsync()
-    {
-        lock (guard)
-        {
-            // Use another thread: the first read reopens the device, which can block.
-            return reading = reading.IsCompleted ? Task.Run(lun.ReadAsync) : reading;
-        }
-    }
+    /// <summary>It uses another thread, because the first read reopens the device, which can block.</summary>
+    Task<IReadOnlyList<PoolEvent>> ReadAsync() => reading.Join(() => Task.Run(lun.ReadAsync));
 
     public static PoolEvent Of(TaskReply ended)
     {

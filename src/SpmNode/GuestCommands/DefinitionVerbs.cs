@@ -140,22 +140,24 @@ static class DefinitionVerbs
         return command.In(DomainScope.Home);
     }
 
-    /// <summary>A byte order mark counts before the declared encoding, because editors change only the former.</summary>
     static string ReadXml(string path)
     {
         using var file = File.Exists(path) ? File.OpenRead(path) : throw Refusal.NotFound($"'{path}' is not a file.");
         var bytes = new byte[LongestXmlBytes + 1];
         using var content = new MemoryStream(bytes, 0, file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false));
+        if (content.Length > LongestXmlBytes)
+        {
+            throw Refusal.Invalid($"{path} is not the XML of a libvirt domain: It is too large.");
+        }
         try
         {
             Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
-            using var reader = content.Length > LongestXmlBytes ? throw new XmlException("It is too large.")
-                : bytes[0] >= 0xEF ? XmlReader.Create(new StreamReader(content)) : XmlReader.Create(content);
+            using var reader = XmlReader.Create(content);
             return $"{XElement.Load(reader)}";
         }
         catch (XmlException wrong)
         {
-            throw Refusal.Invalid($"{path} is not the XML of a libvirt domain: {wrong.Message}");
+            throw Refusal.Invalid($"{path} is not the XML of a libvirt domain, or not in the encoding that it declares: {wrong.Message}");
         }
     }
 }

@@ -134,22 +134,12 @@ sealed class GuestXml(VmReview review, TargetHost host)
         {
             return [With("offset", "utc")];
         }
-        if (NamesOfZone(given).FirstOrDefault(host.HasZone) is { } zone)
+        // Use the canonical name, because another host may lack an old one such as Asia/Calcutta.
+        if ((TZConvert.TryWindowsToIana(given, out var zone) || TZConvert.TryGetIanaCanonicalName(given, out zone)) && host.HasZone(zone))
         {
             return [With("offset", "timezone"), With("timezone", zone)];
         }
         review.Notes.Add($"its time zone '{given}' is unknown on this host, so its clock runs in UTC");
         return [With("offset", "utc")];
-    }
-
-    /// <summary>The canonical name comes first, because another host may lack an old one such as Asia/Calcutta.</summary>
-    static string[] NamesOfZone(string given)
-    {
-        var name = TZConvert.TryWindowsToIana(given, out var iana) ? iana : given;
-        if (!TZConvert.KnownIanaTimeZoneNames.Contains(name))
-        {
-            return [];
-        }
-        return TZConvert.TryGetIanaCanonicalName(name, out var canonical) ? [canonical, name] : [name];
     }
 }

@@ -64,8 +64,7 @@ static class BackupDirectory
         }
     }
 
-    /// <remarks>Opening the path also triggers an automount.</remarks>
-    static string Resolved(string path) => Directory.Exists(path) ? DirectoryPath.Real(path)
+    static string Resolved(string path) => Directory.Exists(path) ? RealPath.OfDirectory(path)
         : Path.Combine(Resolved(Path.GetDirectoryName(path)!), Path.GetFileName(path));
 
     static string Mark(string path)

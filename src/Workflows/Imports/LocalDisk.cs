@@ -56,8 +56,7 @@ sealed partial record LocalDisk(string Target, string Path, string Image, long S
     }
 
     public static bool IsDevice(string path) =>
-        (File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path) is var real
-        && real.StartsWith("/dev/", StringComparison.Ordinal) && new FileInfo(real).Length == 0;
+        RealPath.Of(path) is { } real && real.StartsWith("/dev/", StringComparison.Ordinal) && new FileInfo(real).Length == 0;
 
     /// <summary>Copies the disk. qemu-img locks the source, so the guest cannot start meanwhile.</summary>
     /// <param name="uri">The URI of the target, a new and empty qcow2 image.</param>

@@ -16,7 +16,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     /// <summary>An archive contains every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
     static readonly TimeSpan IntervalPerVolume = TimeSpan.FromMilliseconds(30);
 
-    readonly ConcurrentDictionary<LvmUuid, Task<PvLabel?>> reads = [];
+    readonly ConcurrentDictionary<LvmUuid, SharedRun<Task<PvLabel?>>> reads = [];
     volatile WarningReply[] labelWarnings = [], archiveWarnings = [];
     MetadataArchive? last;
     long archivedAt;
@@ -84,7 +84,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         {
             return devices.CheckSizesAsync();
         }
-        var hasFailed = failing.TrueForAll(pv => reads.GetValueOrDefault(pv.Uuid) is { IsFaulted: true });
+        var hasFailed = failing.TrueForAll(pv => reads.GetValueOrDefault(pv.Uuid)?.Last is { IsFaulted: true });
         return hasFailed ? devices.CheckFailureAsync() : Task.CompletedTask;
     }
 
@@ -100,7 +100,7 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
             return null;
         }
         // A device that hangs gets no further read.
-        var reading = reads.AddOrUpdate(pv.Uuid, _ => Read(), (_, last) => last.IsCompleted ? Read() : last);
+        var reading = reads.GetOrAdd(pv.Uuid, _ => new()).Join(Read);
         try
         {
             var label = await (pv.Index == 0 ? reading : reading.WaitAsync(2 * domain.Timing.IoTimeout, clock));

@@ -4,6 +4,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Linux.Maps;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Storage.Block.Kernel;
 
@@ -91,8 +92,7 @@ sealed class HoldGuard : IDisposable
     }
 
     /// <returns>A missing program that <see cref="Start"/> requires; null if all are installed.</returns>
-    public static string? MissingTool() => Array.Find<string>(
-        ["setsid", "bash", "flock", "dmsetup"], tool => !$"{Environment.GetEnvironmentVariable("PATH")}".Split(':').Any(folder => File.Exists(Path.Combine(folder, tool))));
+    public static string? MissingTool() => Array.Find(["setsid", "bash", "flock", "dmsetup"], tool => ProcessRunner.Find(tool) is null);
 
     /// <summary>Completes when the shell has exited.</summary>
     public Task Ended => shell.WaitForExitAsync();

@@ -13,7 +13,7 @@ static class LuksDevices
     static readonly KernelMultipath Multipath = new(new MultipathDaemon(TimeProvider.System));
 
     /// <summary>The last read of each LUN. One that hangs is not followed by another.</summary>
-    static readonly ConcurrentDictionary<string, Task<LuksHeader?>> reads = [];
+    static readonly ConcurrentDictionary<string, SharedRun<Task<LuksHeader?>>> reads = [];
 
     /// <summary>The UUIDs of the headers that this process has seen below their opened devices.</summary>
     static readonly ConcurrentDictionary<Guid, bool> seen = [];
@@ -107,7 +107,7 @@ static class LuksDevices
         {
             return (false, null);
         }
-        var read = reads.GetValueOrDefault(lun) is { IsCompleted: false } pending ? pending : reads[lun] = ReadHeaderAsync(lun);
+        var read = reads.GetOrAdd(lun, _ => new()).Join(() => ReadHeaderAsync(lun));
         try
         {
             return (true, await read.WaitAsync(ReadLimit, TimeProvider.System));

@@ -19,7 +19,7 @@ static partial class NvmeMultipath
     /// <returns>Null unless the device is such a namespace.</returns>
     public static MultipathMap? Find(string device)
     {
-        var name = Path.GetFileName(Directory.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? device);
+        var name = Path.GetFileName(Sysfs.TargetOf(device));
         if (NamespaceName().Match(name) is not { Success: true } parts || !Directory.Exists($"{device}/device"))
         {
             return null;

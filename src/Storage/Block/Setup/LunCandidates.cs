@@ -122,7 +122,7 @@ sealed class LunCandidates(string sysfs = "/sys")
 
     static bool IsShared(string device)
     {
-        var place = Directory.ResolveLinkTarget(device, returnFinalTarget: true)?.FullName ?? device;
+        var place = Sysfs.TargetOf(device);
         return shared.Any(word => place.Contains(word, StringComparison.Ordinal)) || NvmeMultipath.Find(device) is not null;
     }
 

@@ -66,7 +66,7 @@ sealed class LvmFolder(string root)
     /// <summary>Whether a name derives from the device's identity rather than from the order of discovery.</summary>
     static bool IsStable(string name) => name.Contains("/disk/by-id/", StringComparison.Ordinal) || name.StartsWith("/dev/mapper/", StringComparison.Ordinal);
 
-    static string Target(string path) => File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
+    static string Target(string path) => RealPath.Of(path) ?? path;
 
     static byte[]? Bytes(string path) => File.Exists(path) ? File.ReadAllBytes(path) : null;
 }

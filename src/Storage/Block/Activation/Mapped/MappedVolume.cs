@@ -17,7 +17,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
     volatile bool closed;
 
     /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="changing"/>.</summary>
-    volatile Task? cutting;
+    readonly SharedRun<Task> cutting = new();
 
     public MapIdentity Identity => identity;
 
@@ -137,7 +137,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
-        if (cutting is { IsCompleted: false } waiting)
+        if (cutting.Last is { IsCompleted: false } waiting)
         {
             return new DeactivateOutcome.StillWriting(1, waiting);
         }
@@ -167,7 +167,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
     public async Task<DeactivateOutcome> CutOffAsync(TimeSpan limit)
     {
         closed = true;
-        var cut = cutting is { IsCompleted: false } waiting ? waiting : cutting = Task.Run(async () =>
+        var cut = cutting.Join(() => Task.Run(async () =>
         {
             // Exclude extends: a table loaded between the cut-off's load and resume would become live instead of the error table.
             await changing.WaitAsync();
@@ -179,7 +179,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
             {
                 changing.Release();
             }
-        });
+        }));
         try
         {
             await cut.WaitAsync(limit, clock);

@@ -43,7 +43,7 @@ internal sealed partial class TailedVolume : IMappedVolume
     private string _lastWarning = "";
 
     /// <summary>The latest cut-off. While it waits for the storage, it holds <see cref="_changing"/>.</summary>
-    private volatile Task? _cutting;
+    private readonly SharedRun<Task> _cutting = new();
 
     public TailedVolume(
         IDeviceMapper mapper, MappedVolume volume, TailStack stack, string path, TailOptions options, TailPoller poller, TimeProvider clock)
@@ -128,7 +128,7 @@ internal sealed partial class TailedVolume : IMappedVolume
 
     public async Task<DeactivateOutcome> DeactivateAsync(TimeSpan limit)
     {
-        if (_cutting is { IsCompleted: false } waiting)
+        if (_cutting.Last is { IsCompleted: false } waiting)
         {
             return new DeactivateOutcome.StillWriting(1, waiting);
         }
@@ -156,11 +156,11 @@ internal sealed partial class TailedVolume : IMappedVolume
     public async Task<DeactivateOutcome> CutOffAsync(TimeSpan limit)
     {
         _closed = true;
-        var cut = _cutting is { IsCompleted: false } waiting ? waiting : _cutting = Task.Run(async () =>
+        var cut = _cutting.Join(() => Task.Run(async () =>
         {
             await EndAsync();
             await LockedAsync(() => TailStack.CutOff(_mapper, _volume.Identity.Uuid));
-        });
+        }));
         var own = await _volume.CutOffAsync(limit);
         try
         {
