@@ -61,7 +61,8 @@ static class Defects
     public static void Log(Exception failed, DiagnosticLog log, string activity) =>
         log.Logger.Log(LogLevel.Error, default, $"{activity} failed unexpectedly", failed, static (text, _) => text);
 
-    static bool IsExpected(Exception failed) => failed
+    /// <summary>The filter for a handler that tolerates any failure but a bug. It includes cancellation.</summary>
+    public static bool IsExpected(Exception failed) => failed
         is Refusal or IOException or OperationCanceledException or UnauthorizedAccessException or TimeoutException
         or SocketException or HttpRequestException or InvalidDataException;
 }

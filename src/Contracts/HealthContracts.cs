@@ -69,5 +69,6 @@ public static class ProblemCode
         GuestInterrupted = "guest-interrupted", RestartUnready = "restart-unready",
         Space = "space", SpaceForecast = "space-forecast", MetadataSize = "metadata-size", PathFailed = "path-failed", Storage = "storage",
         Volumes = "volumes", BackupFailed = "backup-failed", BackupOverdue = "backup-overdue", BackupMissing = "backup-missing",
-        StorageReverted = "storage-reverted", TaskStuck = "task-stuck", Node = "node", Unchecked = "unchecked";
+        StorageReverted = "storage-reverted", TaskStuck = "task-stuck", ServiceFailed = "service-failed",
+        Node = "node", Unchecked = "unchecked";
 }

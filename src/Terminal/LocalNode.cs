@@ -23,7 +23,7 @@ static class LocalNode
             return File.ReadAllText(Path.Combine(state, "url")) is { Length: > 0 } written
                 ? TypedAddress.Parse(written.Trim()) : DefaultUrl;
         }
-        catch (Exception unknown) when (unknown is IOException or UnauthorizedAccessException or Refusal)
+        catch (Exception unknown) when (Defects.IsExpected(unknown))
         {
             return DefaultUrl;
         }

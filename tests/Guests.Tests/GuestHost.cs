@@ -58,6 +58,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public IEnumerable<string> Written => Active.Where(volume => !volume.ReadOnly).Select(volume => volume.Volume);
 
+    /// <summary>What this host's nodes have logged about their background services.</summary>
+    public List<string> ServiceLog { get; } = [];
+
     public bool IsWriter => Written.Any();
 
     public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
@@ -135,6 +138,17 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         world.After(30_000, unreadable.Clear);
         KillNode();
     }
+
+    /// <summary>This host's reads of a guest's record fail until <see cref="RegainSectors"/>.</summary>
+    public void LoseRecord(string volume)
+    {
+        var probe = world.Lun.OpenAgain();
+        var domain = PoolDomain.OpenAsync(probe).Result;
+        probe.BeforeRead = unreadable.Add;
+        GuestRecord.ReadAsync(domain.Devices.Table(domain.Group, domain.Group.Find(volume)!)).Wait();
+    }
+
+    public void RegainSectors() => unreadable.Clear();
 
     public ScriptedQemu StartQemu(string status)
     {
@@ -221,7 +235,14 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     {
         var meter = new Meter("test");
         meter.Dispose();
-        var log = new LineLog((_, line) => world.Trace($"host {id}: {line}"));
+        var log = new LineLog((_, line) =>
+        {
+            world.Trace($"host {id}: {line}");
+            if (line.Contains("the background service", StringComparison.Ordinal))
+            {
+                ServiceLog.Add(line);
+            }
+        });
         var identity = new HostIdentity(id, Name, "/state", machine, Boot, Address, "test");
         var node = world.DomainDirectory is null
             ? await CreateOnLunAsync(identity, clock, meter, log)
@@ -304,7 +325,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             _ => Qemu!, new TaskNotes(directory, node.Log), node.Clock, node.Log)
         {
             Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
-            Libvirt = Libvirt,
+            Libvirt = Libvirt, Loops = node.Loops,
         };
         var tasks = new GuestTasks(live, _ => false, ended => world.After(0, () =>
         {

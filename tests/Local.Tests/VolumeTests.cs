@@ -1,4 +1,6 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Linux;
 using OvirtSpm.Storage.Local;
@@ -239,7 +241,7 @@ public class VolumeTests(BtrfsDisk disk)
         await pool.Pool.DetachAsync("c1", force: false);
         await pool.Pool.AskAsync(new DeleteVolumeRequest("c1"));
         using var stop = new CancellationTokenSource();
-        var tending = pool.Store.TendAsync(stop.Token);
+        var tending = pool.Store.TendAsync(new BackgroundLoops(TimeProvider.System, NullLogger.Instance), stop.Token);
         await AsyncWait.UntilAsync(() => !Directory.EnumerateFileSystemEntries($"{pool.Path}/gone").Any());
         stop.Cancel();
         await tending;

@@ -84,7 +84,9 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<StatusReply> StatusAsync() => SendAsync<StatusReply>(HttpMethod.Get, "v1/status");
 
-    public Task<HealthReply> HealthAsync() => SendAsync<HealthReply>(HttpMethod.Get, "v1/health");
+    /// <param name="limit">After this time, the node answers with the problems that it knows by then.</param>
+    public Task<HealthReply> HealthAsync(TimeSpan? limit = null) =>
+        SendAsync<HealthReply>(HttpMethod.Get, limit is { } time ? $"v1/health?limitMilliseconds={time.TotalMilliseconds:0}" : "v1/health");
 
     public Task<string> MetricsAsync() =>
         calls.AskAsync("metrics", () => new HttpRequestMessage(HttpMethod.Get, "metrics"), content => content.ReadAsStringAsync());

@@ -54,7 +54,7 @@ static class ProbedWait
             await probe(stop);
             return true;
         }
-        catch (Exception failed) when (failed is Refusal or IOException or HttpRequestException or OperationCanceledException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             return false;
         }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Api.Health;
@@ -10,14 +11,42 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
     readonly SharedRun<Task<IReadOnlySet<int>?>> heldHostIds = new();
     readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
-    public async Task<PoolState> ReadAsync()
+    public Task<PoolState> ReadAsync() => ReadAsync(new Progress());
+
+    /// <summary>After the limit, it returns what is known by then. A host that has not answered yet does not count as silent.</summary>
+    public async Task<PoolState> ReadAsync(TimeSpan limit)
+    {
+        var progress = new Progress();
+        var reading = ReadAsync(progress);
+        try
+        {
+            return await reading.WaitAsync(limit, clock);
+        }
+        catch (TimeoutException)
+        {
+            _ = reading.NoteDefects("checking the pool's health");
+            var answers = new Dictionary<int, HostAnswer>(progress.Answers.ToArray());
+            return new PoolState(pool.Own(), progress.Members ?? pool.KnownHosts(), answers, clock.GetUtcNow())
+            {
+                Disks = volumes.Last, IsPartial = true,
+            };
+        }
+    }
+
+    async Task<PoolState> ReadAsync(Progress progress)
     {
         Dictionary<string, string> unread = [];
         var members = await TryAsync("the hosts", () => hosts.Join(pool.HostsAsync), unread) ?? pool.KnownHosts();
+        progress.Members = members;
         var self = pool.Own().Status.HostId;
-        var asked = members.Where(host => host.HostId != self).ToList();
-        var replies = await Task.WhenAll(asked.Select(host => HostAnswer.AskAsync(pool, host, clock)));
-        var answers = asked.Zip(replies).Where(one => one.Second is not null).ToDictionary(one => one.First.HostId, one => one.Second!);
+        await Task.WhenAll(members.Where(host => host.HostId != self).Select(async host =>
+        {
+            if (await HostAnswer.AskAsync(pool, host, clock) is { } answer)
+            {
+                progress.Answers[host.HostId] = answer;
+            }
+        }));
+        var answers = progress.Answers.ToDictionary();
         if (unread.Count == 0 && answers.Values.Any(answer => answer.Report is null)
             && await TryAsync("the hosts", () => heldHostIds.Join(pool.HeldHostIdsAsync), unread) is { } held)
         {
@@ -38,13 +67,13 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         {
             return await read().WaitAsync(HostAnswer.Timeout, clock);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-        {
-            unread[what] = failed.Message;
-        }
         catch (TimeoutException)
         {
             unread[what] = $"the storage has not responded for {HostAnswer.Timeout.TotalSeconds:0} s";
+        }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            unread[what] = failed.Message;
         }
         return default;
     }
@@ -55,15 +84,22 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         {
             return await volumes.ReadAsync();
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-        {
-            unread["the volumes"] = failed.Message;
-        }
         catch (TimeoutException)
         {
             // The hosts have just been read from the same storage.
             unread["the volumes"] = $"listing them has taken more than {HostAnswer.Timeout.TotalSeconds:0} s, and goes on";
         }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            unread["the volumes"] = failed.Message;
+        }
         return volumes.Last;
+    }
+
+    sealed class Progress
+    {
+        public IReadOnlyList<HostReply>? Members { get; set; }
+
+        public ConcurrentDictionary<int, HostAnswer> Answers { get; } = [];
     }
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Api.Health;
 
 /// <summary>Judges the pool's health periodically, for the metric, the event log and the hooks.</summary>
@@ -19,16 +21,9 @@ sealed class HealthWatch(
     /// <summary>The last verdict; null while another host reports for the pool.</summary>
     public HealthReply? Last { get; private set; }
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            // Storage or a hook may hang, and must not delay the node's exit.
-            await StepAsync().NoteDefects("checking the pool's health").WaitAsync(stop)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.Delay(Last is null ? Interval / 3 : Interval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    /// <remarks>Storage or a hook may hang, and must not delay the node's exit.</remarks>
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("health checks", () => Last is null ? Interval / 3 : Interval, () => StepAsync().WaitAsync(stop), stop);
 
     public async Task StepAsync()
     {
@@ -89,7 +84,7 @@ sealed class HealthWatch(
         {
             return await pool.StatusAsync(host).WaitAsync(HostAnswer.Timeout, clock);
         }
-        catch (Exception silent) when (silent is Refusal or TimeoutException)
+        catch (Exception silent) when (Defects.IsExpected(silent))
         {
             return null;
         }
@@ -118,7 +113,7 @@ sealed class HealthWatch(
             var events = await pool.EventsAsync(new EventsRequest(Kind: EventKind.Health));
             return events.Select(one => one.Problem).OfType<ProblemMark>();
         }
-        catch (Exception unread) when (unread is Refusal or IOException)
+        catch (Exception unread) when (Defects.IsExpected(unread))
         {
             // It is better to announce a problem twice than not at all.
             return [];

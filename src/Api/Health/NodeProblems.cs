@@ -31,6 +31,7 @@ static class NodeProblems
         [ProblemCode.Watchdog] = ("a host is not guarded by a watchdog", "spm doctor"),
         [ProblemCode.LateWrite] = ("a former SPM has written late", "spm events --kind stale-write"),
         [ProblemCode.Versions] = ("a node waits for the upgrade of another host", "spm host list"),
+        [ProblemCode.ServiceFailed] = ("a background service keeps failing", "journalctl -u spm-node"),
         [ProblemCode.Node] = ("a node needs attention", "spm status --on HOST"),
     };
 

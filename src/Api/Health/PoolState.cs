@@ -14,6 +14,9 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>What could not be read, such as "the volumes", and why.</summary>
     public IReadOnlyDictionary<string, string> Unread { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The survey was cut short, so some hosts or volumes may not have been checked.</summary>
+    public bool IsPartial { get; init; }
+
     public VolumeNames Names => Disks?.Names ?? VolumeNames.None;
 
     /// <summary>The reports of all hosts that have answered, this node's first.</summary>
@@ -36,7 +39,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
 
     /// <summary>Some host is about to return or does not answer, so its problems may be missing.</summary>
     public bool IsIncomplete =>
-        Unread.Count > 0 || IsNewcomer || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
+        IsPartial || Unread.Count > 0 || IsNewcomer
+        || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
 
     /// <summary>Other hosts accept this node only after their next renewal. Until then, their silence proves nothing.</summary>
     bool IsNewcomer =>

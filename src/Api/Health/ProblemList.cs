@@ -3,6 +3,8 @@ namespace OvirtSpm.Api.Health;
 /// <summary>The one judgement of a pool's health. It depends only on its argument.</summary>
 static class ProblemList
 {
+    public const string Late = "the verdict did not arrive in time. 'spm health' waits for it";
+
     public static HealthReply Of(PoolState pool)
     {
         var problems = AllOf(pool);
@@ -13,10 +15,13 @@ static class ProblemList
         return HealthReply.Of(reverts is [] || isInUseAgain ? problems : reverts);
     }
 
+    public static ProblemReply Unchecked(string why, string command) =>
+        new(ProblemCode.Unchecked, Severity.Unknown, "the pool could not be checked", $"the pool could not be checked: {why}", command);
+
     static List<ProblemReply> AllOf(PoolState pool) =>
     [
         .. SpmProblems.Of(pool), .. NodeProblems.Of(pool), .. HostProblems.Of(pool), .. BackupProblems.Of(pool), .. StuckTasks(pool),
-        .. Forecast(pool), .. Unread(pool),
+        .. Forecast(pool), .. Unread(pool), .. Partial(pool),
     ];
 
     /// <summary>Whether the verdict depends on the volumes. That of a healthy pool without automatic backups does not.</summary>
@@ -72,6 +77,8 @@ static class ProblemList
             yield return new(ProblemCode.SpaceForecast, Severity.Note, text, text, "spm disk list");
         }
     }
+
+    static IEnumerable<ProblemReply> Partial(PoolState pool) => pool.IsPartial ? [Unchecked(Late, "spm health")] : [];
 
     static IEnumerable<ProblemReply> Unread(PoolState pool) => pool.Unread.OrderBy(one => one.Key).Select(one => new ProblemReply(
         ProblemCode.Unchecked, Severity.Unknown, $"{one.Key} could not be checked",

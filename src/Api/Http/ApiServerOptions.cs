@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using OvirtSpm.Api.Health;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Api.Http;
 
@@ -27,6 +28,9 @@ sealed class ApiServerOptions(
 
     /// <summary>The path in the address that the node advertises; see <see cref="DomainPath"/>.</summary>
     public string OwnPath { get; init; } = "";
+
+    /// <summary>Null if the server runs no periodic work.</summary>
+    public BackgroundLoops? Loops { get; init; }
 
     public IDiskService? Disks { get; set; }
 

@@ -34,7 +34,7 @@ sealed class DiskNaming(Dictionary<string, string> names)
         {
             return (await pool.AskAsync(new GetVolumeRequest(uuid)).WaitAsync(Limit)).Alias;
         }
-        catch (Exception unread) when (unread is Refusal or IOException or TimeoutException)
+        catch (Exception unread) when (Defects.IsExpected(unread))
         {
             // The request itself reports the cause.
             return null;

@@ -9,7 +9,8 @@ static class HealthRoutes
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
         var survey = new HealthSurvey(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
-        app.MapGet("/v1/health", Role.Viewer, async () => ProblemList.Of(await survey.ReadAsync()));
+        app.MapGet("/v1/health", Role.Viewer, async (ushort? limitMilliseconds) => ProblemList.Of(
+            limitMilliseconds is { } limit ? await survey.ReadAsync(TimeSpan.FromMilliseconds(limit)) : await survey.ReadAsync()));
         app.MapGet("/v1/backup-runs", Role.Viewer, () => node.Backups?.Runs ?? []);
         app.MapPost("/v1/backup-runs", Role.Operator, "report the backup to '{directory}'", (BackupRunReply run) => Record(node, run));
         app.MapPost("/v1/backup-runs/begin", Role.Operator, "begin the backup to '{directory}'", (BackupStart start) =>

@@ -11,7 +11,10 @@ static class PageRoutes
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
         var readings = new LiveReadings(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
-        _ = readings.Space.RecordAsync(app.Lifetime.ApplicationStopping).NoteDefects("recording the space history");
+        if (options.Loops is { } loops)
+        {
+            _ = readings.Space.RecordAsync(loops, app.Lifetime.ApplicationStopping);
+        }
         app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
             LiveStream.SendAsync(http, readings, UserRow(http)));
         MapFilesAndSession(app);

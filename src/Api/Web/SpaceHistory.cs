@@ -1,4 +1,5 @@
 using OvirtSpm.Api.Health;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Api.Web;
 
@@ -12,17 +13,14 @@ sealed class SpaceHistory(IPoolSource pool, TimeProvider clock)
     /// <summary>The samples, oldest first. The list is replaced as a whole, so readers need no lock.</summary>
     public IReadOnlyList<SpaceSample> Samples { get; private set; } = [];
 
-    public async Task RecordAsync(CancellationToken stop)
+    public Task RecordAsync(BackgroundLoops loops, CancellationToken stop) => loops.EveryAsync("space history", TimeSpan.Zero, async () =>
     {
-        while (!stop.IsCancellationRequested)
+        await Task.Delay(Interval, clock, stop);
+        if (await ReadAsync() is { } space)
         {
-            await Task.Delay(Interval, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!stop.IsCancellationRequested && await ReadAsync() is { } space)
-            {
-                Samples = [.. Samples.TakeLast(MaxSamples - 1), new(clock.GetUtcNow().ToUnixTimeMilliseconds(), space.FreeBytes)];
-            }
+            Samples = [.. Samples.TakeLast(MaxSamples - 1), new(clock.GetUtcNow().ToUnixTimeMilliseconds(), space.FreeBytes)];
         }
-    }
+    }, stop);
 
     async Task<SpaceReply?> ReadAsync()
     {
@@ -31,8 +29,9 @@ sealed class SpaceHistory(IPoolSource pool, TimeProvider clock)
             return pool.Own().Status.Space ?? ((await pool.HostsAsync()).FirstOrDefault(host => host.Role == "spm") is { } spm
                 ? (await pool.AskAsync(spm))?.Status.Space : null);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or TimeoutException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
+            // Health reports failed storage and a silent SPM.
             return null;
         }
     }

@@ -117,14 +117,16 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     /// <summary>The guest has exited: its disks are detached now, or when the destination of its migration has them.</summary>
     public Task ReleaseAsync(IReadOnlyList<Attachment> attachments) => outgoing.ReleaseAsync(attachments);
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken stop)
     {
-        for (var hasRepairedLinks = false; !stop.IsCancellationRequested;
-            await Pause.ForAsync(disks.List.All.IsEmpty ? Idle : Busy, host.Clock, stop))
+        var hasRepairedLinks = false;
+        return host.Loops.EveryAsync("attachments", () => disks.List.All.IsEmpty ? Idle : Busy, StartJobsAsync, stop);
+
+        Task StartJobsAsync()
         {
             if (!disks.IsReady)
             {
-                continue;
+                return Task.CompletedTask;
             }
             if (!hasRepairedLinks)
             {
@@ -163,6 +165,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 Start("expiry", "an idle disk cannot be detached", expiring.SweepAsync);
             }
             ForgetFinished();
+            return Task.CompletedTask;
         }
     }
 

@@ -68,7 +68,8 @@ sealed class DefinitionStore(AttachmentService disks)
         .FirstOrDefault(one => GuestLabel.NameOf(one) == guest || Guid.TryParse(guest, out var uuid) && one.Slot.Guest() == uuid)
         is { } volume ? await ReadAsync(volume) : null;
 
-    public async Task<List<RegisteredGuest>> ReadAllAsync(IReadOnlyList<VolumeInfo> all)
+    /// <param name="skip">Is told of each record that cannot be read. If it is null, such a record fails the call.</param>
+    public async Task<List<RegisteredGuest>> ReadAllAsync(IReadOnlyList<VolumeInfo> all, Action<VolumeInfo, Exception>? skip = null)
     {
         var volumes = In(all).ToList();
         var before = new Dictionary<Guid, RegisteredGuest>(seen);
@@ -89,6 +90,10 @@ sealed class DefinitionStore(AttachmentService disks)
                 || gone is IOException && all.All(other => other.Uuid != volume.Uuid))
             {
                 seen.TryRemove(volume.Uuid, out _);
+            }
+            catch (Exception failed) when (skip is not null && Defects.IsExpected(failed))
+            {
+                skip(volume, failed);
             }
         }
         return found;

@@ -44,8 +44,8 @@ sealed class DefinitionUpkeep(
         + $"Otherwise 'spm guest start {guest.Word}' restores the pool's definition";
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync(PublishAllAsync, PublishEvery, stop), RepeatAsync(SaveAllAsync, Tick, stop),
-        RepeatAsync(CheckEditsAsync, 5 * Tick, stop));
+        PublishPeriodicallyAsync(stop), disks.EveryAsync("saving registered guests", Tick, SaveAllAsync, stop),
+        disks.EveryAsync("checking for edited guests", 5 * Tick, CheckEditsAsync, stop));
 
     /// <summary>H5: if the XML cannot be rendered, the previous file stays.</summary>
     public Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all = null) => PublishAsync(guest, all, sources);
@@ -135,7 +135,7 @@ sealed class DefinitionUpkeep(
                 await store.ChangeAsync(guest, Correction);
             }
         }
-        catch (Exception failed) when (failed is Refusal or IOException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             // Until the next round, each host still corrects the XML that it renders.
             DiagnosticLog.Tasks.Debug($"the error policy of guest '{guest.Name}' is not corrected in its record: {failed.Message}");
@@ -161,7 +161,7 @@ sealed class DefinitionUpkeep(
         {
             await round.ResolveAsync(guest.Definition, all);
         }
-        catch (Exception failed) when (failed is Refusal or IOException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             // Publishing the guest meets the same failure, and reports it.
         }
@@ -209,7 +209,7 @@ sealed class DefinitionUpkeep(
             await job();
             Report(guest, what, null);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (Defects.IsExpected(failed) && !host.Ending.IsCancellationRequested)
         {
             Report(guest, what, failed.Message.TrimEnd('.'));
         }
@@ -228,24 +228,19 @@ sealed class DefinitionUpkeep(
         }
     }
 
-    async Task RepeatAsync(Func<Task> round, TimeSpan interval, CancellationToken stop)
+    Task PublishPeriodicallyAsync(CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested)
+        var hadHostId = true;
+        return disks.EveryAsync("publishing registered guests", () => hadHostId ? PublishEvery : TimeSpan.Zero, async () =>
         {
-            var (isReady, hadHostId) = (disks.IsReady, host.Membership.IsValid);
-            try
+            if (!hadHostId)
             {
-                // Storage or libvirt may hang, and must not delay the node's exit.
-                await (isReady ? round().WaitAsync(stop) : Task.CompletedTask);
+                await AwaitHostIdAsync(PublishEvery, stop);
+                stop.ThrowIfCancellationRequested();
             }
-            catch (Exception failed)
-            {
-                Defects.Note(failed, "maintaining registered guests");
-                DiagnosticLog.Tasks.Debug($"registered guests cannot be checked now: {failed.Message}");
-            }
-            var pause = isReady ? interval : Tick;
-            await (hadHostId ? Pause.ForAsync(pause, host.Clock, stop) : AwaitHostIdAsync(pause, stop));
-        }
+            hadHostId = host.Membership.IsValid;
+            await PublishAllAsync();
+        }, stop);
     }
 
     /// <summary>A round without a host id cannot write records, so the next one starts as soon as the host has joined.</summary>

@@ -110,7 +110,7 @@ sealed class GuestDefinitions : IGuestDefinitions
             await (runs.IsOpen(guest) && sources.OwnUse(guest) is { } use ? SaveAsync(use) : Task.CompletedTask)
                 .WaitAsync(SaveTimeout, host.Clock);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException or TimeoutException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             host.Log.Warn($"the last firmware state of guest {guest} is not saved yet: {failed.Message}");
         }

@@ -29,7 +29,7 @@ static class RecordScan
                     }
                 }
             }
-            catch (Exception failed) when (failed is Refusal or IOException)
+            catch (Exception failed) when (Defects.IsExpected(failed))
             {
                 // The caller reads the missing volumes one by one, and reports the failure.
             }

@@ -13,30 +13,15 @@ sealed class DeferredStarts(AttachmentService disks, DomainDisks poolDisks, Erro
     readonly LiveHost host = disks.Host;
     readonly Dictionary<Guid, Task> attempts = [];
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken stop) => disks.EveryAsync("starting deferred guests", Poll, () =>
     {
-        for (; !stop.IsCancellationRequested; await Pause.ForAsync(Poll, host.Clock, stop))
+        // One start per poll spreads the load, and a start that hangs delays no other.
+        if (host.Membership.IsValid && Environment.IsPrivilegedProcess && BootStart.AllDeferred().Find(IsDue) is { } start)
         {
-            try
-            {
-                // One start per poll spreads the load, and a start that hangs delays no other.
-                if (disks.IsReady && host.Membership.IsValid && Environment.IsPrivilegedProcess
-                    && BootStart.AllDeferred().Find(IsDue) is { } start)
-                {
-                    attempts[start.Domain.Uuid] = StartAsync(start, stop);
-                }
-            }
-            catch (FileNotFoundException)
-            {
-                // A guest was started while the list was being read.
-            }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-            {
-                host.Log.Warn($"the guests whose start was deferred cannot be listed: {failed.Message}");
-                await Pause.ForAsync(Retry, host.Clock, stop);
-            }
+            attempts[start.Domain.Uuid] = StartAsync(start, stop).NoteDefects("starting a deferred guest");
         }
-    }
+        return Task.CompletedTask;
+    }, stop);
 
     bool IsDue(BootStart start) =>
         attempts.GetValueOrDefault(start.Domain.Uuid) is not { IsCompleted: false } && poolDisks.Of(start.Domain).Count > 0;

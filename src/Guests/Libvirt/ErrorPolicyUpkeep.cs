@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
@@ -8,7 +7,7 @@ namespace OvirtSpm.Guests.Libvirt;
 /// <summary>G10: the loop that corrects the error policy in libvirt's definitions, and names the guests that run without it.</summary>
 sealed class ErrorPolicyUpkeep(AttachmentService disks, DomainDisks poolDisks, GuestDefinitions definitions)
 {
-    static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), Retry = TimeSpan.FromSeconds(30), ReadyPoll = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(5), Retry = TimeSpan.FromSeconds(30);
 
     readonly LiveHost host = disks.Host;
     readonly DomainScan defined = new(LibvirtFiles.DefinitionFolder(disks.Host.Libvirt.Root));
@@ -21,22 +20,8 @@ sealed class ErrorPolicyUpkeep(AttachmentService disks, DomainDisks poolDisks, G
 
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (host.Libvirt.CanReadFiles && !stop.IsCancellationRequested)
-        {
-            var isReady = disks.IsReady;
-            try
-            {
-                await (isReady ? RunRoundAsync() : Task.CompletedTask);
-            }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-            {
-                DiagnosticLog.Tasks.Debug($"the error policies of libvirt's guests cannot be checked now: {failed.Message}");
-            }
-            await Pause.ForAsync(isReady ? Interval : ReadyPoll, host.Clock, stop);
-        }
-    }
+    public Task RunAsync(CancellationToken stop) =>
+        host.Libvirt.CanReadFiles ? disks.EveryAsync("correcting error policies", Interval, RunRoundAsync, stop) : Task.CompletedTask;
 
     public async Task RunRoundAsync()
     {

@@ -13,21 +13,19 @@ sealed class GuestFollower(
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
 
     readonly LiveHost host = disks.Host;
+    Dictionary<string, Check> checks = [];
 
-    public async Task RunAsync(CancellationToken ending)
+    public Task RunAsync(CancellationToken ending) =>
+        disks.EveryAsync("following libvirt's guests", () => checks.Count > 0 ? Busy : Idle, () => StartChecksAsync(ending), ending);
+
+    /// <summary>It waits for no check, so that one guest delays no other. It fails while the last check of any guest has failed.</summary>
+    Task StartChecksAsync(CancellationToken ending)
     {
-        Dictionary<string, Check> checks = [];
-        for (; !ending.IsCancellationRequested; await Pause.ForAsync(checks.Count > 0 ? Busy : Idle, host.Clock, ending))
-        {
-            if (!disks.IsReady)
-            {
-                continue;
-            }
-            var states = StatesOfWatchedGuests();
-            var attached = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one => one.Guest);
-            checks = attached.Union(states.Keys).ToDictionary(
-                guest => guest, guest => NextCheck(guest, checks.GetValueOrDefault(guest), states.GetValueOrDefault(guest), ending));
-        }
+        var states = StatesOfWatchedGuests();
+        var attached = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one => one.Guest);
+        checks = attached.Union(states.Keys).ToDictionary(
+            guest => guest, guest => NextCheck(guest, checks.GetValueOrDefault(guest), states.GetValueOrDefault(guest), ending));
+        return checks.Values.Select(check => check.Outcome).FirstOrDefault(outcome => outcome is { IsFaulted: true }) ?? Task.CompletedTask;
     }
 
     Dictionary<string, GuestState> StatesOfWatchedGuests() => host.Guests.Watches()
@@ -43,26 +41,25 @@ sealed class GuestFollower(
         }
         if (state is not { Connected: true })
         {
-            return new Check(TryAsync(() => ReconcileAsync(guest), AskAgain, ending), Files: null);
+            return new Check(RestAfterAsync(ReconcileAsync(guest), AskAgain, ending), Files: null, last?.Outcome);
         }
-        if (last is not null && ReferenceEquals(last.Files, state.Files))
+        if (last is { Running.IsFaulted: false } && ReferenceEquals(last.Files, state.Files))
         {
             return last;
         }
-        return new Check(TryAsync(() => FollowPollAsync(guest, state), TimeSpan.Zero, ending), state.Files);
+        return new Check(RestAfterAsync(FollowPollAsync(guest, state), TimeSpan.Zero, ending), state.Files, last?.Outcome);
     }
 
-    async Task TryAsync(Func<Task> step, TimeSpan rest, CancellationToken ending)
+    async Task RestAfterAsync(Task step, TimeSpan rest, CancellationToken ending)
     {
         try
         {
-            await step();
+            await step;
         }
-        catch (Exception later) when (later is Refusal or IOException or UnauthorizedAccessException)
+        finally
         {
-            host.Log.Warn($"libvirt's guests and their disks cannot be compared now: {later.Message}");
+            await Pause.ForAsync(step.IsFaulted ? AskAgain : rest, host.Clock, ending);
         }
-        await Pause.ForAsync(rest, host.Clock, ending);
     }
 
     /// <summary>Checks a guest that has no connected watch: it is starting, libvirt is down, or its stop was missed.</summary>
@@ -171,5 +168,9 @@ sealed class GuestFollower(
     }
 
     /// <param name="Files">The files of the poll that the check is for. Each poll has a list of its own.</param>
-    sealed record Check(Task Running, object? Files);
+    sealed record Check(Task Running, object? Files, Task? Previous)
+    {
+        /// <summary>The last check of this guest that has ended.</summary>
+        public Task? Outcome => Running.IsCompleted ? Running : Previous;
+    }
 }

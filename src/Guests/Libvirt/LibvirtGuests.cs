@@ -118,11 +118,9 @@ sealed class LibvirtGuests : ILibvirtGuests
 
     public Task RunAsync(CancellationToken ending)
     {
-        _ = new DeferredStarts(disks, poolDisks, ErrorPolicies).RunAsync(ending).NoteDefects("starting deferred guests");
-        _ = paths.RunAsync(ending).NoteDefects("maintaining the paths of disks");
-        _ = ErrorPolicies.RunAsync(ending).NoteDefects("correcting error policies");
         ending.Register(disks.Host.Links.Stop);
-        return follower.RunAsync(ending);
+        var deferred = new DeferredStarts(disks, poolDisks, ErrorPolicies);
+        return Task.WhenAll(deferred.RunAsync(ending), paths.RunAsync(ending), ErrorPolicies.RunAsync(ending), follower.RunAsync(ending));
     }
 
     async Task<LibvirtReply> ResumeAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)

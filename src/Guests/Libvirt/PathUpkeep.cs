@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
@@ -12,24 +11,13 @@ sealed class PathUpkeep(
     AttachmentService disks, DomainDisks poolDisks, DiskElements elements, DiskMetadata metadata, SavedGuests saved,
     GuestDefinitions definitions)
 {
-    static readonly TimeSpan Interval = TimeSpan.FromSeconds(30), ReadyPoll = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     readonly LiveHost host = disks.Host;
     readonly FormerSources formerSources = new(disks.Host, poolDisks, elements, definitions);
     bool hasConvertedSaves;
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            var isReady = disks.IsReady;
-            if (isReady)
-            {
-                await TryAsync(RunRoundAsync);
-            }
-            await Pause.ForAsync(isReady ? Interval : ReadyPoll, host.Clock, stop);
-        }
-    }
+    public Task RunAsync(CancellationToken stop) => disks.EveryAsync("paths of disks", Interval, RunRoundAsync, stop);
 
     /// <summary>Creates a path for every disk of the pool, and removes those of deleted disks.</summary>
     public async Task PublishAsync()
@@ -68,25 +56,17 @@ sealed class PathUpkeep(
         if (host.Libvirt.CanReadFiles)
         {
             var defined = new DomainScan(LibvirtFiles.DefinitionFolder(host.Libvirt.Root));
-            await TryAsync(() => formerSources.ReplaceAsync(defined));
-            await metadata.RecordAllAsync(defined, new DomainScan(LibvirtFiles.RunningFolder(host.Libvirt.Root)));
+            try
+            {
+                await formerSources.ReplaceAsync(defined);
+            }
+            finally
+            {
+                await metadata.RecordAllAsync(defined, new DomainScan(LibvirtFiles.RunningFolder(host.Libvirt.Root)));
+            }
         }
     }
 
     bool NeedsPath(VolumeInfo top, DiskMap map) =>
         top.IsUsable && map.PartOf(top) != DiskPart.GuestRecord && !host.Volumes.Present(top).IsSocket;
-
-    /// <summary>No failure ends the loop, because the next round may succeed.</summary>
-    async Task TryAsync(Func<Task> step)
-    {
-        try
-        {
-            await step();
-        }
-        catch (Exception later)
-        {
-            Defects.Note(later, "maintaining the paths of disks");
-            host.Log.Warn($"libvirt's guests and their disks cannot be compared now: {later.Message}");
-        }
-    }
 }

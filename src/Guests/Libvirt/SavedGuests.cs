@@ -67,7 +67,7 @@ sealed class SavedGuests(LiveHost host, string folder)
             ended = ended with { HasEnded = true, HasDiskIds = true };
             Runs.Update(domain, now => now?.Id == run.Id ? ended with { IsMarked = now.IsMarked } : now);
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             host.Log.Warn($"the disks of domain {domain} were not recorded, so a restore of its memory will be refused: {failed.Message}");
         }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
@@ -20,6 +21,8 @@ sealed record LiveHost(
     readonly DecisionStore decisions = new(Membership.ControlArea);
 
     public int Id => Membership.Identity.HostId;
+
+    public required BackgroundLoops Loops { get; init; }
 
     public required DiskLinks Links { get; init; }
 

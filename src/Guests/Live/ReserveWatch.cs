@@ -38,7 +38,7 @@ sealed class ReserveWatch(Func<Task<PoolSpace>> read, TimeProvider clock, bool m
             leastBytes ??= mayNeedNothing ? Math.Min(LeadBytes, roomBytes - LeadBytes) : LeadBytes;
             shortage = roomBytes < leastBytes ? MaintenanceSpace.Describe(space) : null;
         }
-        catch (Exception failed) when (failed is IOException or Refusal)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             // The last result stays in effect. The job reports storage errors itself.
         }

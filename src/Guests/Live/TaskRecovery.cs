@@ -21,27 +21,10 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
     ulong announced;
     (long Ends, string Disks) seen = (0, "");
 
-    public async Task RunAsync(CancellationToken ending)
+    public Task RunAsync(CancellationToken ending)
     {
         host.Ending = ending;
-        for (var lastError = ""; !ending.IsCancellationRequested; await Pause.ForAsync(announced == 0 ? Often : Seldom, host.Clock, ending))
-        {
-            try
-            {
-                if (hasGuests() && host.Volumes.IsRestored)
-                {
-                    await TendAsync();
-                }
-            }
-            catch (Exception later) when (!ending.IsCancellationRequested)
-            {
-                Defects.Note(later, "resuming guest tasks");
-                if (later.Message != lastError)
-                {
-                    host.Log.Warn($"interrupted guest operations cannot be resumed yet: {lastError = later.Message}");
-                }
-            }
-        }
+        return host.Loops.EveryAsync("resuming guest tasks", () => announced == 0 ? Often : Seldom, TendAsync, ending);
     }
 
     /// <summary>
@@ -79,6 +62,10 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
 
     async Task TendAsync()
     {
+        if (!hasGuests() || !host.Volumes.IsRestored)
+        {
+            return;
+        }
         if (!tasks.IsReady)
         {
             host.Thaws.Resume();

@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
@@ -41,43 +40,29 @@ sealed class GuestRestarts
 
     public IEnumerable<WarningReply> Warnings => loop.Warnings.Concat(readiness.Warnings);
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(CancellationToken stop)
     {
-        await TryAsync(RemoveOwnNotesAsync, stop);
-        await Task.WhenAll(
-            RepeatAsync(loop.StepAsync, Tick, stop), RepeatAsync(stale.DestroyAllAsync, 5 * Tick, stop),
-            RepeatAsync(readiness.StepAsync, 15 * Tick, stop));
-    }
-
-    static async Task TryAsync(Func<Task> step, CancellationToken stop)
-    {
-        try
-        {
-            // Storage or libvirt may hang, and must not delay the node's exit.
-            await step().WaitAsync(stop);
-        }
-        catch (Exception failed)
-        {
-            Defects.Note(failed, "restarting guests");
-            DiagnosticLog.Tasks.Debug($"restarts cannot be checked now: {failed.Message}");
-        }
+        RemoveOwnNotes();
+        return Task.WhenAll(
+            disks.EveryAsync("restarting guests", Tick, loop.StepAsync, stop),
+            disks.EveryAsync("destroying stale guests", 5 * Tick, stale.DestroyAllAsync, stop),
+            disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop));
     }
 
     /// <summary>A note that a killed node has left would make the guest's next start a restart.</summary>
-    Task RemoveOwnNotesAsync()
+    void RemoveOwnNotes()
     {
-        foreach (var note in RestartNote.All(folder).Where(note => note.Domain == host.Membership.ControlArea.Uuid))
+        try
         {
-            note.Delete(folder);
+            foreach (var note in RestartNote.All(folder).Where(note => note.Domain == host.Membership.ControlArea.Uuid))
+            {
+                note.Delete(folder);
+            }
         }
-        return Task.CompletedTask;
-    }
-
-    async Task RepeatAsync(Func<Task> step, TimeSpan interval, CancellationToken stop)
-    {
-        for (; !stop.IsCancellationRequested; await Pause.ForAsync(interval, host.Clock, stop))
+        catch (Exception failed)
         {
-            await (disks.IsReady ? TryAsync(step, stop) : Task.CompletedTask);
+            Defects.Note(failed, "removing the notes of restarts");
+            host.Log.Warn($"the notes of earlier restarts cannot be removed: {failed.Message}");
         }
     }
 }

@@ -86,7 +86,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
             await host.Spm().AskAsync(new FenceHostRequest { Host = order.Host, OnlyIfOff = order.OnlyIfOff });
             return null;
         }
-        catch (Exception refused) when (refused is Refusal or IOException)
+        catch (Exception refused) when (Defects.IsExpected(refused))
         {
             // Only the refusal for a missing fence agent has that advice already.
             return refused is Refusal { Code: RefusalCode.NotFound } ? refused.Message

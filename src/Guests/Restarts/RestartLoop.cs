@@ -9,6 +9,8 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
 {
     static readonly TimeSpan Urgent = TimeSpan.FromSeconds(2), Usual = TimeSpan.FromSeconds(15), Idle = TimeSpan.FromMinutes(10);
 
+    static readonly TimeSpan Retry = TimeSpan.FromSeconds(5);
+
     /// <summary>A fence, the revocation of NFS locks, or a rebooted host's release of its disks follows within this time.</summary>
     static readonly TimeSpan Aftermath = TimeSpan.FromMinutes(3);
 
@@ -17,6 +19,7 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
     string? signature;
     long changedAt, surveyedAt, troubledAt;
     bool hasOpenRuns;
+    Task lastRound = Task.CompletedTask;
 
     /// <summary>A marked guest is down, or its host is silent. Such a host may stop answering without any change on the storage.</summary>
     bool isUrgent;
@@ -28,7 +31,7 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
     {
         if (host.Leader() is not LeaderRoute.Here)
         {
-            (signature, downSince, Warnings) = (null, [], []);
+            (signature, downSince, Warnings, lastRound) = (null, [], [], Task.CompletedTask);
             return;
         }
         if (silence.SteadyFor == TimeSpan.Zero)
@@ -44,11 +47,14 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         }
         else if (host.Clock.GetElapsedTime(surveyedAt) < Interval())
         {
+            // A failure lasts until a round succeeds.
+            await lastRound;
             return;
         }
         try
         {
-            await RunRoundAsync();
+            lastRound = RunRoundAsync();
+            await lastRound;
         }
         finally
         {
@@ -76,13 +82,18 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         {
             return Urgent;
         }
+        if (!lastRound.IsCompletedSuccessfully)
+        {
+            return Retry;
+        }
         return hasOpenRuns && host.Clock.GetElapsedTime(troubledAt) < Aftermath ? Usual : Idle;
     }
 
     async Task RunRoundAsync()
     {
         var began = host.Clock.GetTimestamp();
-        var site = await survey.ReadAsync();
+        List<string> unread = [];
+        var site = await survey.ReadAsync(unread);
         hasOpenRuns = site.Runs.Count > 0;
         using var round = new RestartRound(
             site, survey.NodeOf, run => host.Clock.GetElapsedTime(downSince.GetValueOrDefault(run.Id, began)));
@@ -97,5 +108,9 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         Warnings = warnings;
         var runs = waiting.Select(guest => guest.Run.Id).Distinct();
         downSince = runs.ToDictionary(run => run, run => downSince.GetValueOrDefault(run, began));
+        if (unread is [var first, ..])
+        {
+            throw Refusal.Unavailable(first);
+        }
     }
 }

@@ -85,7 +85,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         {
             return new(RestartOutcome.Declined, "its release restarts no guests");
         }
-        catch (Exception failed) when (failed is Refusal or IOException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             DiagnosticLog.Tasks.Debug($"'{member.Name}' has not answered the restart of guest '{run.Name}': {failed.Message}");
             return null;

@@ -12,9 +12,10 @@ sealed class RestartSurvey(
     public IRestartTarget NodeOf(HostStanding member) => member.Id == host.Id ? own : host.PeerAt(member.Url);
 
     /// <summary>Other hosts are queried only as far as a marked guest is down.</summary>
-    public async Task<RestartSite> ReadAsync()
+    /// <param name="unread">Receives a message for each guest that is left out, because its record cannot be read.</param>
+    public async Task<RestartSite> ReadAsync(List<string> unread)
     {
-        var runs = await ReadRunsAsync();
+        var runs = await ReadRunsAsync(unread);
         // Maintenance mode may have begun just before the host was switched off.
         await (runs is [] ? Task.CompletedTask : host.Membership.RefreshRecordsInUseAsync(host.Id));
         var site = new RestartSite((await silence.ReadAsync()).Hosts, runs, host.Clock.GetUtcNow(), silence.SteadyFor);
@@ -52,9 +53,10 @@ sealed class RestartSurvey(
         return new RestartSite(hosts, marked, host.Clock.GetUtcNow(), silence.SteadyFor);
     }
 
-    async Task<List<OpenRun>> ReadRunsAsync()
+    async Task<List<OpenRun>> ReadRunsAsync(List<string> unread)
     {
-        var guests = await store.ReadAllAsync(await host.Volumes.ReadAsync());
+        var guests = await store.ReadAllAsync(await host.Volumes.ReadAsync(), (volume, failed) => unread.Add(
+            $"guest '{GuestLabel.NameOf(volume)}' would not be restarted, because its record cannot be read: {failed.Message}"));
         if (!guests.Exists(guest => guest.Record is { IsRunning: true }))
         {
             return [];
@@ -90,7 +92,7 @@ sealed class RestartSurvey(
         {
             return member with { Room = new(0, "its release restarts no guests") };
         }
-        catch (Exception silent) when (silent is Refusal or TimeoutException)
+        catch (Exception silent) when (Defects.IsExpected(silent))
         {
             return member;
         }

@@ -169,7 +169,7 @@ sealed class RestartTarget(
         {
             await start(guest.Uuid);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             return await SettleFailureAsync(guest, attempt, failed)
                 ?? Report(guest, RestartOutcome.Failed, $"could not be restarted on '{Self}' ({number}): {failed.Message}");

@@ -21,7 +21,7 @@ sealed class FormerSaves(LiveHost host, DomainDisks poolDisks, SavedGuests saved
             {
                 await RewriteAsync(domain, saves.Value.FindAll(save => save.Uuid == domain), all);
             }
-            catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or Refusal)
+            catch (Exception failed) when (Defects.IsExpected(failed))
             {
                 host.Upgrades.Report(Upgrade.Saves, isPending: true);
                 var file = saved.Runs.PathOf(domain);

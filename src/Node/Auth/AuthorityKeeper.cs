@@ -63,22 +63,8 @@ sealed class AuthorityKeeper(
             [.. (await store.ReadGrantsAsync()).Select(grant => grant.Copies.Newest).OfType<GrantRecord>()])
         : throw Refusal.Unavailable("this node does not have the pool's CA key yet.");
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                await RefreshAsync(stop);
-            }
-            catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
-            {
-                log.Info($"the pool's CA: {later.Message}");
-            }
-            await Task.Delay(own is null ? RetryInterval : PollInterval, clock, stop)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("certificate authority", () => own is null ? RetryInterval : PollInterval, () => RefreshAsync(stop), stop);
 
     /// <summary>Creates the CA of a new pool now, for a request that arrives before the next poll.</summary>
     public async Task CreateIfMissingAsync()

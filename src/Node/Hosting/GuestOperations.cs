@@ -8,11 +8,9 @@ namespace OvirtSpm.Node.Hosting;
 sealed record GuestOperations(
     GuestTasks Tasks, TaskRecovery Recovery, ManagedDisks Attachments, LibvirtGuests Libvirt, IdleAttachments Idle)
 {
-    public IReadOnlyList<BackgroundLoop> Background =>
-    [
-        new("guest task recovery", Recovery.RunAsync), new("attachments", Attachments.RunAsync), new("libvirt guests", Libvirt.RunAsync),
-        new("registered guests", Libvirt.Definitions.Upkeep.RunAsync), new("restarts", Libvirt.Definitions.Restarts.RunAsync),
-    ];
+    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
+        Recovery.RunAsync(stop), Attachments.RunAsync(stop), Libvirt.RunAsync(stop), Libvirt.Definitions.Upkeep.RunAsync(stop),
+        Libvirt.Definitions.Restarts.RunAsync(stop));
 
     public IEnumerable<WarningReply> Warnings =>
     [

@@ -67,13 +67,20 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public LeaderState Leader => leader;
 
+    /// <summary>While the renewals are late or have not begun, the storage is the likely cause of every failure.</summary>
+    public BackgroundLoops Loops { get; } = new(clock, log)
+    {
+        IsExcused = () => membership.Keeper is not { } keeper || keeper.SteadyFor == TimeSpan.Zero,
+        Patience = LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout),
+    };
+
     /// <summary>R50: detects that this node runs on a clone of the storage; null in the simulation.</summary>
     public CloneGuard? Clones { get; init; }
 
     /// <summary>R57: remembers a revert of the storage across a restart; null in the simulation.</summary>
     public RevertRecord? RevertRecord { get; init; }
 
-    public RevertHalt Halt => field ??= new RevertHalt(ControlArea, volumes, guests, RevertRecord, clock, log);
+    public RevertHalt Halt => field ??= new RevertHalt(ControlArea, volumes, guests, RevertRecord, log);
 
     /// <summary>R41: whether the host's main domain has the newest pool version. Only a further domain has to ask.</summary>
     public Func<Task<bool>> HasMainRisen { get; init; } = () => Task.FromResult(true);
@@ -143,7 +150,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         {
             ControlArea.Revert.Raise(evidence);
         }
-        var halting = Halt.RunAsync(running.Token).NoteDefects("the halt after a revert");
+        var halting = Halt.RunAsync(Loops, running.Token).NoteDefects("the halt after a revert");
         try
         {
             if (await TryLockHostIdAsync(stop))
@@ -322,7 +329,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         };
         leader.Join(role, PoolOf, Clones);
         using var serving = new CancellationTokenSource();
-        var clearing = TendAsync(serving.Token).NoteDefects("periodic maintenance");
+        var clearing = TendAsync(serving.Token);
         await role.RunAsync(lost, stop);
         serving.Cancel();
         if (ControlArea.Revert.IsRaised)
@@ -347,39 +354,24 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         log.Info("host id released");
     }
 
-    async Task TendAsync(CancellationToken ended)
-    {
-        while (!ended.IsCancellationRequested)
-        {
-            try
-            {
-                if (Pool is { } pool)
-                {
-                    await pool.TendAsync();
-                }
-                await volumes.TendAsync(membership.Generation);
-                await Gate.TendAsync(leader.Role?.Term?.Fence);
-            }
-            catch (Exception later) when (later is IOException or Refusal)
-            {
-                // Retry in the next round. Lease renewals decide whether the storage has failed.
-            }
-            await (Reach?.CheckAsync() ?? Task.CompletedTask);
-            RecordHostChanges();
-            await PauseAsync(TendingPause, ended);
-        }
-    }
+    /// <summary>Each job has its own loop, so that one that fails or hangs holds up no other.</summary>
+    Task TendAsync(CancellationToken ended) => Task.WhenAll(
+        Loops.EveryAsync("pool maintenance", TendingPause, () => Pool?.TendAsync() ?? Task.CompletedTask, ended),
+        Loops.EveryAsync("volume maintenance", TendingPause, () => volumes.TendAsync(membership.Generation), ended),
+        Loops.EveryAsync("checking this node's address", TendingPause, () => Reach?.CheckAsync() ?? Task.CompletedTask, ended),
+        Loops.EveryAsync("recording changes of hosts", TendingPause, RecordHostChangesAsync, ended));
 
-    void RecordHostChanges()
+    Task RecordHostChangesAsync()
     {
         if (leader.Role?.Term is null)
         {
             hosts?.Forget();
-            return;
+            return Task.CompletedTask;
         }
         (hosts ??= new SeenHosts(History)).Update(
             membership.Keeper?.Hosts.Snapshot() ?? [],
             host => KnownHost.Label(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
+        return Task.CompletedTask;
     }
 
     Task PauseAsync(TimeSpan pause, CancellationToken stop) => Pause.ForAsync(pause, clock, stop);

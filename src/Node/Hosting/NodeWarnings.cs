@@ -101,6 +101,7 @@ static class NodeWarnings
                 $"damaged tags of the volume group: {string.Join(", ", wrong)}; the safest value is used. 'spm domain set' rewrites them");
         }
         warnings.AddRange(node.SpmRole?.Warnings ?? []);
+        warnings.AddRange(node.Loops.Warnings);
         return warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node));
 
         void Add(string code, string level, string? text, string? guest = null, IReadOnlyList<string>? volumes = null)

@@ -7,7 +7,7 @@ namespace OvirtSpm.Node.Hosting;
 
 /// <summary>R57: once the storage has gone back in time, keeps this host's guests from writing to it, until the node stops.</summary>
 /// <param name="record">Null in the simulation.</param>
-sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService guests, RevertRecord? record, TimeProvider clock, ILogger log)
+sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService guests, RevertRecord? record, ILogger log)
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -20,7 +20,7 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
     /// <summary>The cause and the way on; null while the storage has not been reverted.</summary>
     public string? Problem => area.Revert.IsRaised ? Describe(area.Revert.Raised.Result) : null;
 
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(BackgroundLoops loops, CancellationToken stop)
     {
         await ((Task)area.Revert.Raised).WaitAsync(stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
@@ -33,15 +33,15 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
         log.Error(Describe(evidence));
         var abandoning = Task.CompletedTask;
         // This repeats, because a guest's monitor may connect later, and a task or an operator may resume the guest.
-        while (!stop.IsCancellationRequested)
+        await loops.EveryAsync("pausing guests", Interval, () =>
         {
             if (abandoning.IsCompleted)
             {
                 abandoning = AbandonAsync().NoteDefects("closing the volumes of reverted storage");
             }
             PauseGuests(stop);
-            await Pause.ForAsync(Interval, clock, stop);
-        }
+            return Task.CompletedTask;
+        }, stop);
     }
 
     string Describe(string evidence) =>

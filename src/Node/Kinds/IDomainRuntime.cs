@@ -21,8 +21,10 @@ interface IDomainRuntime : IAsyncDisposable
     /// <summary>Null on local storage, which has no other hosts.</summary>
     TransferDelegate? TransferDelegate => null;
 
+    BackgroundLoops Loops { get; }
+
     /// <summary>Loops that run until <see cref="RunAsync"/> has returned.</summary>
-    IReadOnlyList<BackgroundLoop> Background => [];
+    IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background => [];
 
     /// <summary>Null where there are no other hosts.</summary>
     PoolPeers? Peers => null;

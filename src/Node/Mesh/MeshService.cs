@@ -35,7 +35,6 @@ sealed class MeshService(
     bool isPublished;
     bool isWarm;
     MeshSystem? seenFrom;
-    string? failure;
 
     public NetworkView? Now => view;
 
@@ -69,30 +68,24 @@ sealed class MeshService(
 
     TimeSpan Time => clock.GetElapsedTime(0);
 
-    public async Task RunAsync(INodeService node, CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                await StepAsync(node);
-                failure = null;
-            }
-            catch (Exception failed)
-            {
-                Defects.Note(failed, "host messaging");
-                // No failure may stop this loop. Discard the reachability data, so that stale data cannot make an SPM step down.
-                Forget();
-                if (failure != failed.Message)
-                {
-                    log.Warn($"host messaging: {failure = failed.Message}");
-                }
-            }
-            await Task.Delay(Pace, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    public Task RunAsync(INodeService node, BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("host messaging", Pace, () => StepOrForgetAsync(node), stop);
 
     public ValueTask DisposeAsync() => mesh?.DisposeAsync() ?? default;
+
+    async Task StepOrForgetAsync(INodeService node)
+    {
+        try
+        {
+            await StepAsync(node);
+        }
+        catch
+        {
+            // Discard the reachability data, so that stale data cannot make an SPM step down.
+            Forget();
+            throw;
+        }
+    }
 
     async Task StepAsync(INodeService node)
     {

@@ -22,33 +22,30 @@ sealed class SleepWatch(ISleepInhibitor inhibitor, SleepGate gate, TimeProvider 
     /// <summary>A warning that an expected sleep inhibitor is unavailable; otherwise null.</summary>
     public string? Problem { get; private set; }
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("sleep monitoring", Again, () => ConnectAndWatchAsync(stop), stop);
+
+    /// <summary>It returns only after a failure, so it keeps its own warning, which ends as soon as it has an inhibitor again.</summary>
+    async Task ConnectAndWatchAsync(CancellationToken stop)
     {
-        while (!stop.IsCancellationRequested)
+        try
         {
-            try
+            using var manager = await inhibitor.ConnectAsync(stop);
+            await WatchAsync(manager, stop);
+        }
+        catch (Exception failed) when (!stop.IsCancellationRequested)
+        {
+            Defects.Note(failed, "sleep monitoring");
+            var problem = $"no sleep inhibitor: {failed.Message}";
+            if (problem != Problem && mayExpect)
             {
-                using var manager = await inhibitor.ConnectAsync(stop);
-                await WatchAsync(manager, stop);
+                log.Warn(problem);
+                Problem = problem;
             }
-            catch (IOException failed)
-            {
-                var problem = $"no sleep inhibitor: {failed.Message}";
-                if (problem != Problem && mayExpect)
-                {
-                    log.Warn(problem);
-                    Problem = problem;
-                }
-            }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
-            {
-                return;
-            }
-            finally
-            {
-                gate.Open();
-            }
-            await Pause.ForAsync(Again, clock, stop);
+        }
+        finally
+        {
+            gate.Open();
         }
     }
 

@@ -24,8 +24,8 @@ namespace OvirtSpm.Node.Startup;
 static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
-    public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<BackgroundLoop> Background) CreateNode(
-        NodeServices services, IControlArea controlArea, Func<NodeParts, KindParts> kind)
+    public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background)
+        CreateNode(NodeServices services, IControlArea controlArea, Func<NodeParts, KindParts> kind)
     {
         var (options, address, metrics, page, log) =
             (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
@@ -78,12 +78,9 @@ static class NodeComposition
                 parts.Delegated, new MemberClients(TimeSpan.FromMinutes(1), peers.Members, options.InsecureListen).At,
                 () => membership.Keeper?.Deadline.Holds() == true, ThisHost.BootClock),
         };
-        BackgroundLoop[] sleep = sleepWatch is null ? [] : [new("sleep monitoring", sleepWatch.RunAsync)];
+        Func<BackgroundLoops, CancellationToken, Task>[] sleep = sleepWatch is null ? [] : [sleepWatch.RunAsync];
         return (node, service, parts,
-        [
-            .. parts.Background, .. sleep,
-            new("host messaging", stop => peers.RunAsync(service, stop)), new("certificate authority", authority.RunAsync),
-        ]);
+            [.. parts.Background, .. sleep, (loops, stop) => peers.RunAsync(service, loops, stop), authority.RunAsync]);
     }
 
     /// <exception cref="Refusal">The main domain's node does not answer.</exception>
@@ -110,6 +107,7 @@ static class NodeComposition
             path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks, Libvirt = folder.Libvirt,
+            Loops = node.Loops,
         };
         var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));

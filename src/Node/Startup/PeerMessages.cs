@@ -34,9 +34,9 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public string? TlsOf(int host, ulong generation) => mesh.TlsOf(new HostGeneration(host, generation));
 
-    public async Task RunAsync(INodeService node, CancellationToken stop)
+    public async Task RunAsync(INodeService node, BackgroundLoops loops, CancellationToken stop)
     {
-        var running = mesh.RunAsync(node, stop);
+        var running = mesh.RunAsync(node, loops, stop);
         await Task.Delay(System.Threading.Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         // The node has stopped. Neither hung storage nor leaving the cluster may keep the process from exiting.
         await Task.WhenAny(EndAsync(), Task.Delay(Timeout, CancellationToken.None));

@@ -37,7 +37,9 @@ sealed class SharedRuntime : IDomainRuntime
 
     public TransferDelegate? TransferDelegate => service.TransferDelegate;
 
-    public IReadOnlyList<BackgroundLoop> Background { get; }
+    public BackgroundLoops Loops => node.Loops;
+
+    public IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background { get; }
 
     /// <param name="area">Owned by the result.</param>
     public static async Task<SharedRuntime> CreateAsync(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)
@@ -84,10 +86,7 @@ sealed class SharedRuntime : IDomainRuntime
     public async Task RunAsync(Action ready, CancellationToken stop)
     {
         using var ending = new CancellationTokenSource();
-        foreach (var loop in service.GuestOperations?.Background ?? [])
-        {
-            _ = loop.RunAsync(ending.Token);
-        }
+        _ = service.GuestOperations?.RunAsync(ending.Token).NoteDefects("the services for guests");
         var running = RunNodeAsync(ready, ending.Token);
         // R57: the node will not join, and the units that are ordered after it must not wait for that.
         _ = area.Revert.Raised.ContinueWith(_ => ready(), TaskScheduler.Default);

@@ -29,7 +29,7 @@ static class HealthVerb
                 namesDomains = route.All.Count > 1;
                 health = await ReadAsync(name is null ? ChosenByUrl(route, parsed) : [route.Get(name)]);
             }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            catch (Exception failed) when (Defects.IsExpected(failed))
             {
                 health = HealthReply.Of([PoolHealth.Unchecked(failed, domain: null)]);
             }
@@ -48,7 +48,7 @@ static class HealthVerb
 
     static async Task<HealthReply> ReadAsync(IReadOnlyList<DomainNode> domains)
     {
-        var answers = await DomainQuery.AskAsync(TokenClient.OfUser, domains, PoolHealth.ReadAsync, DomainQuery.HealthTimeout);
+        var answers = await DomainQuery.AskAsync(TokenClient.OfUser, domains, node => PoolHealth.ReadAsync(node), DomainQuery.HealthTimeout);
         return HealthReply.Of(
             from answer in answers
             from problem in answer.Value?.Problems ?? [PoolHealth.Unchecked(answer.Failure!, answer.Domain.Local)]

@@ -16,7 +16,7 @@ static class NameLookup
         {
             return new VolumeNames(await node.AskAsync(ListVolumesRequest.WithoutSizes).WaitAsync(Limit));
         }
-        catch (Exception unread) when (unread is Refusal or IOException or TimeoutException)
+        catch (Exception unread) when (Defects.IsExpected(unread))
         {
             return VolumeNames.None;
         }

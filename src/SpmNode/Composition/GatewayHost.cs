@@ -36,10 +36,8 @@ static class GatewayHost
         await app.StartAsync(stop);
         log.Info($"gateway of {string.Join(", ", nodes.Domains.All.Select(domain => domain.Name))} at {listener.LocalEndPoint}");
         new ServiceStatus(new SystemdNotifier(), log).Ready();
-        var (serving, refreshing) = (app.WaitForShutdownAsync(stop), access.RunAsync(app.Lifetime.ApplicationStopping));
-        // Exit if the refresh loop fails, or revoked tokens would stay valid.
-        await Task.WhenAny(serving, refreshing);
-        await (refreshing.IsFaulted ? refreshing : serving);
+        _ = access.RunAsync(app.Lifetime.ApplicationStopping);
+        await app.WaitForShutdownAsync(stop);
     }
 
     static WebApplication Build(Socket listener, NodeOptions options, string url, NodeLinks nodes, HomeAccess tokens)

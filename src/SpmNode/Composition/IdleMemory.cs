@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux;
 
 namespace OvirtSpm.SpmNode.Composition;
@@ -12,16 +13,15 @@ static class IdleMemory
     /// <summary>By this time, the code that a node runs routinely has been compiled.</summary>
     static readonly TimeSpan Settled = TimeSpan.FromSeconds(25);
 
-    public static async Task ReleaseAsync(CancellationToken stop)
+    public static Task ReleaseAsync(BackgroundLoops loops, CancellationToken stop)
     {
-        for (var trimmedTo = 0L; ;)
+        var trimmedTo = 0L;
+        return loops.EveryAsync("memory trimming", TimeSpan.Zero, TrimIfQuietAsync, stop);
+
+        async Task TrimIfQuietAsync()
         {
             var allocated = GC.GetTotalAllocatedBytes();
-            await Task.Delay(Settled, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (stop.IsCancellationRequested)
-            {
-                return;
-            }
+            await Task.Delay(Settled, stop);
             // A collection briefly pauses the guests' NBD requests, so it waits until the node is quiet.
             if (trimmedTo == 0 || GC.GetTotalAllocatedBytes() - allocated < QuietBytes && Environment.WorkingSet > trimmedTo + GrowthBytes)
             {

@@ -124,10 +124,9 @@ static class NodeHost
         var health = new HealthWatch(
             new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
         metrics.Health = () => health.Last;
-        BackgroundLoop[] loops =
+        Func<BackgroundLoops, CancellationToken, Task>[] background =
         [
-            .. domain.Background, new("health checks", health.RunAsync),
-            new("service status", ended => service.RunAsync(domain.Service, ended)), new("memory trimming", IdleMemory.ReleaseAsync),
+            .. domain.Background, health.RunAsync, (loops, ended) => service.RunAsync(domain.Service, loops, ended), IdleMemory.ReleaseAsync,
         ];
         using var lifetime = new NodeLifetime(
             () =>
@@ -137,7 +136,7 @@ static class NodeHost
                     listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
-            [.. loops.Select(loop => (Func<CancellationToken, Task>)loop.RunAsync)], ClientTimeout);
+            ended => Task.WhenAll(background.Select(run => run(domain.Loops, ended))), ClientTimeout);
         await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
@@ -145,7 +144,7 @@ static class NodeHost
         {
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
             Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
-            Disks = disks,
+            Disks = disks, Loops = domain.Loops,
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {

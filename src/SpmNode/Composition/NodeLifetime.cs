@@ -13,7 +13,7 @@ namespace OvirtSpm.SpmNode.Composition;
 /// <param name="background">Background loops that must run until the node has stopped.</param>
 /// <param name="clientTimeout">How long requests in progress may continue after the node has stopped.</param>
 sealed class NodeLifetime(
-    Action announce, Func<CancellationToken, Task> node, IReadOnlyList<Func<CancellationToken, Task>> background,
+    Action announce, Func<CancellationToken, Task> node, Func<CancellationToken, Task> background,
     TimeSpan clientTimeout) : IHostedLifecycleService, IDisposable
 {
     static readonly TimeSpan BackgroundTimeout = TimeSpan.FromSeconds(10);
@@ -43,7 +43,7 @@ sealed class NodeLifetime(
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         announce();
-        others = Task.WhenAll(background.Select(run => run(ended.Token)));
+        others = background(ended.Token).NoteDefects("the background services");
         running = node(ending.Token);
         return Task.CompletedTask;
     }

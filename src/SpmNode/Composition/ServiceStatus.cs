@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.SpmNode.Composition;
 
@@ -74,17 +75,19 @@ sealed class ServiceStatus(ISystemdNotifier systemd, ILogger log)
     }
 
     /// <summary>Updates the status line that <c>systemctl status</c> shows.</summary>
-    public async Task RunAsync(INodeService node, CancellationToken stop)
+    public Task RunAsync(INodeService node, BackgroundLoops loops, CancellationToken stop)
     {
         string? last = null;
-        while (systemd.IsEnabled && !stop.IsCancellationRequested)
+        return systemd.IsEnabled ? loops.EveryAsync("service status", PollInterval, UpdateAsync, stop) : Task.CompletedTask;
+
+        Task UpdateAsync()
         {
             var line = Line(node);
             if (line != last)
             {
                 Notify(new ServiceState($"STATUS={last = line}"));
             }
-            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return Task.CompletedTask;
         }
     }
 

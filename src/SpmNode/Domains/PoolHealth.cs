@@ -7,11 +7,11 @@ namespace OvirtSpm.SpmNode.Domains;
 static class PoolHealth
 {
     /// <exception cref="Refusal">The node does not answer.</exception>
-    public static async Task<HealthReply> ReadAsync(NodeClient node)
+    public static async Task<HealthReply> ReadAsync(NodeClient node, TimeSpan? limit = null)
     {
         try
         {
-            return await node.HealthAsync();
+            return await node.HealthAsync(limit);
         }
         catch (Refusal older) when (older.IsUnknownRoute)
         {
@@ -36,13 +36,15 @@ static class PoolHealth
     /// <param name="on">The host to which the node forwards the request; null to keep the client's target.</param>
     public static async Task<HealthReply> ReadBrieflyAsync(NodeClient node, StatusReply status, string? on = null)
     {
+        // The margin leaves time for the request and the reply.
+        var limit = DomainQuery.StatusHealthTimeout;
         var answers = await DomainQuery.AskAsync(
-            [node], async (asked, _) => await ReadAsync(await asked.OnAsync(on)), DomainQuery.StatusHealthTimeout);
+            [node], async (asked, _) => await ReadAsync(await asked.OnAsync(on), limit * 0.8), limit * 1.2);
         return answers[0].Value ?? OfOneNode(status, WhyUnread(answers[0].Failure!));
     }
 
     static string WhyUnread(Refusal failure) =>
-        failure.Code == RefusalCode.Unavailable ? "the verdict did not arrive in time. 'spm health' waits for it" : failure.Message;
+        failure.Code == RefusalCode.Unavailable ? ProblemList.Late : failure.Message;
 
     /// <param name="domain">The domain's settings, if the command has used its node's socket.</param>
     public static ProblemReply Unchecked(Exception failure, HostDomain? domain)
@@ -50,9 +52,9 @@ static class PoolHealth
         if (failure is Refusal { Code: RefusalCode.Denied } or UnauthorizedAccessException)
         {
             const string Grant = "spm access add monitoring --role viewer";
-            return Unchecked($"{failure.Message} As root, create a token with '{Grant}', and pass it in SPM_TOKEN.", Grant);
+            return ProblemList.Unchecked($"{failure.Message} As root, create a token with '{Grant}', and pass it in SPM_TOKEN.", Grant);
         }
-        return Unchecked(domain?.Problem ?? failure.Message, $"systemctl status {Shell.Word(domain?.Unit ?? "spm-node")}");
+        return ProblemList.Unchecked(domain?.Problem ?? failure.Message, $"systemctl status {Shell.Word(domain?.Unit ?? "spm-node")}");
     }
 
     /// <summary>Whether <c>status</c> warns of a problem. It also does for a note about the node that it shows.</summary>
@@ -73,9 +75,6 @@ static class PoolHealth
     public static HealthReply OfOneNode(StatusReply status, string why)
     {
         var alone = new PoolState(new HostReport(status, [], [], []), [], new Dictionary<int, HostAnswer>(), DateTimeOffset.UtcNow);
-        return HealthReply.Of([.. NodeProblems.Of(alone), Unchecked(why, "spm health")]);
+        return HealthReply.Of([.. NodeProblems.Of(alone), ProblemList.Unchecked(why, "spm health")]);
     }
-
-    static ProblemReply Unchecked(string why, string command) =>
-        new(ProblemCode.Unchecked, Severity.Unknown, "the pool could not be checked", $"the pool could not be checked: {why}", command);
 }

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Text.Json;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Http;
+using OvirtSpm.Coordination;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Workflows.Domains;
 
@@ -15,7 +16,7 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
 
     readonly string file = Path.Combine(home.Options.State, "identity", "gateway.json");
     readonly OwnCertificate? instead = home.Options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new(certificate, key) : null;
-    readonly SemaphoreSlim wanted = new(0);
+    readonly SemaphoreSlim wanted = new(1);
     volatile TaskCompletionSource nextRefresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
     volatile Known? known;
     string? saved;
@@ -55,28 +56,27 @@ sealed class HomeAccess(NodeLinks nodes, HostDomain home, Func<IReadOnlyCollecti
         }
     }
 
+    /// <remarks>Until the home domain's node has answered once, it is presumably still starting.</remarks>
+    public Task RunAsync(CancellationToken stop) => new BackgroundLoops(TimeProvider.System, log) { IsExcused = () => known is null }
+        .EveryAsync("copying the tokens", GuessPause, () => RefreshAsync(stop), stop);
+
     /// <remarks>Requests have no timeout, so that they do not pile up while the storage hangs.</remarks>
-    public async Task RunAsync(CancellationToken stop)
+    async Task RefreshAsync(CancellationToken stop)
     {
-        for (var warned = ""; ;)
+        await wanted.WaitAsync(known is null ? GuessPause : RefreshEvery, stop);
+        var refresh = nextRefresh;
+        nextRefresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
         {
-            var refresh = nextRefresh;
-            nextRefresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            try
-            {
-                Use(await nodes.GetAsync(home, AccessCopy.Route, NodeLinks.Gateway, stop));
-                warned = "";
-            }
-            catch (Exception later) when (later is Refusal or IOException or HttpRequestException or UnauthorizedAccessException)
-            {
-                if (known is not null && later.Message != warned)
-                {
-                    log.Warn($"tokens are checked against the last copy: {warned = later.Message}");
-                }
-            }
+            Use(await nodes.GetAsync(home, AccessCopy.Route, NodeLinks.Gateway, stop));
+        }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            throw Refusal.Unavailable($"tokens are checked against the last copy: {failed.Message}");
+        }
+        finally
+        {
             refresh.SetResult();
-            await Task.Delay(GuessPause, stop);
-            await wanted.WaitAsync(known is null ? GuessPause : RefreshEvery, stop);
         }
     }
 

@@ -32,7 +32,7 @@ static class BtrfsOverlay
             using var file = ImageFile.Open(path);
             return await ExternalSnapshot.IsAboveAsync(file, BtrfsPlaces.DiskFile);
         }
-        catch (Exception other) when (other is IOException or Refusal)
+        catch (Exception other) when (Defects.IsExpected(other))
         {
             // The file was removed meanwhile, or is not an image.
             return false;

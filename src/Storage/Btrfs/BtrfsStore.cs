@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
@@ -232,14 +233,14 @@ sealed class BtrfsStore : ILocalStore
         }),
     ]);
 
-    public Task TendAsync(CancellationToken stop) => trash.RunAsync(stop);
+    public Task TendAsync(BackgroundLoops loops, CancellationToken stop) => trash.RunAsync(loops, stop);
 
     public async ValueTask DisposeAsync()
     {
         using (owner)
         {
-            // Without a node nothing else frees the space of what a command has deleted.
-            await (owner is null ? Task.CompletedTask : trash.EmptyAsync());
+            // Without a node nothing else frees the space of what a command has deleted. The next owner retries what fails.
+            await (owner is null ? Task.CompletedTask : trash.EmptyAsync()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

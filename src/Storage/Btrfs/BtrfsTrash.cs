@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Storage.Btrfs;
 
 /// <summary>Deletes removed subvolumes in the background. The next owner deletes any that remain when this process exits.</summary>
@@ -15,34 +17,29 @@ sealed class BtrfsTrash(string folder)
         }
     }
 
-    public async Task RunAsync(CancellationToken stop)
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) => loops.EveryAsync("freeing space", TimeSpan.Zero, async () =>
     {
-        while (!stop.IsCancellationRequested)
-        {
-            await ((Task)woken.WaitAsync(Interval, stop)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await EmptyAsync();
-        }
-    }
+        await woken.WaitAsync(Interval, stop);
+        await EmptyAsync();
+    }, stop);
 
-    public Task EmptyAsync() => Task.Run(() => Attempt(() =>
+    /// <summary>A subvolume that is still mounted keeps no other from being deleted.</summary>
+    public Task EmptyAsync() => Task.Run(() =>
     {
-        foreach (var path in Directory.GetFileSystemEntries(folder))
+        Exception? failure = null;
+        foreach (var path in Directory.Exists(folder) ? Directory.GetFileSystemEntries(folder) : [])
         {
-            Attempt(() => Delete(path));
+            try
+            {
+                Delete(path);
+            }
+            catch (Exception failed) when (Defects.IsExpected(failed))
+            {
+                failure ??= failed;
+            }
         }
-    }));
-
-    static void Attempt(Action delete)
-    {
-        try
-        {
-            delete();
-        }
-        catch (Exception later) when (later is IOException or Refusal or UnauthorizedAccessException)
-        {
-            // The subvolume is still mounted, or the file system is full. The next pass retries.
-        }
-    }
+        return failure is null ? Task.CompletedTask : Task.FromException(failure);
+    });
 
     /// <summary>Deletes a path, including any nested subvolumes that a container has created.</summary>
     public static void Delete(string path)

@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Port: local storage whose volumes can share blocks.</summary>
@@ -94,7 +96,7 @@ interface ILocalStore : IAsyncDisposable
     Task<IReadOnlyList<GarbageItem>> CollectAsync(bool remove);
 
     /// <summary>Runs the owner's background maintenance, such as freeing space or growing the pool.</summary>
-    Task TendAsync(CancellationToken stop);
+    Task TendAsync(BackgroundLoops loops, CancellationToken stop);
 }
 
 /// <summary>A volume that is not visible yet. Disposing of an unpublished draft deletes it.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Maps;
 
 namespace OvirtSpm.Storage.LvmThin;
@@ -54,23 +55,23 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
     }
 
     /// <summary>Polls the pool and grows it as needed, until it is stopped.</summary>
-    public async Task TendAsync(CancellationToken stop)
+    public Task TendAsync(BackgroundLoops loops, CancellationToken stop) => loops.EveryAsync("growing the pool", PollInterval, async () =>
     {
-        while (!stop.IsCancellationRequested)
+        try
         {
-            try
-            {
-                await StepAsync();
-                failure = null;
-            }
-            catch (Exception later) when (later is IOException or Refusal)
-            {
-                // Another program may be changing the group, or a device may be missing. The next poll retries.
-                failure = later.Message.TrimEnd('.');
-            }
-            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await StepAsync();
+            failure = null;
         }
-    }
+        catch (Exception later) when (Defects.IsExpected(later))
+        {
+            // Another program may be changing the group, or a device may be missing. The pool's own warning has the consequence.
+            failure = later.Message.TrimEnd('.');
+        }
+    }, stop);
+
+    /// <summary>Grows the pool during a copy, which may run without a node.</summary>
+    public Task TendAsync(CancellationToken copied) =>
+        TendAsync(new BackgroundLoops(TimeProvider.System, DiagnosticLog.Node.Logger), copied);
 
     /// <summary>The pool's conditions that need an operator's attention.</summary>
     public IReadOnlyList<string> Warnings(ThinGroup group, PoolState? state)

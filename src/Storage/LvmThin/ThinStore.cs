@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.Storage.Local.Kernel;
 using OvirtSpm.Storage.LvmThin.Linked;
@@ -289,7 +290,8 @@ class ThinStore : ILocalStore
         return items;
     }
 
-    public Task TendAsync(CancellationToken stop) => Task.WhenAll(Pool.TendAsync(stop), linked.TendAsync(stop));
+    public Task TendAsync(BackgroundLoops loops, CancellationToken stop) =>
+        Task.WhenAll(Pool.TendAsync(loops, stop), linked.TendAsync(loops, stop));
 
     public ValueTask DisposeAsync()
     {

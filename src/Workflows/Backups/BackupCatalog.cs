@@ -276,7 +276,7 @@ sealed partial class BackupCatalog
                 var manifest = BackupManifest.Read(BackupManifest.PathOf(file));
                 found.Add(new StoredBackup(file, manifest) { IsInLinkedFolder = IsLinkedFolder(Location, file) });
             }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+            catch (Exception failed) when (Defects.IsExpected(failed))
             {
                 Unreadable[file] = failed.Message;
             }
@@ -291,7 +291,7 @@ sealed partial class BackupCatalog
             using var content = cache.Open(link.File);
             return await link.Manifest.DescribesAsync(content, stop) ? null : $"{link.File} has changed: checksum mismatch";
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (Defects.IsExpected(failed) && !stop.IsCancellationRequested)
         {
             return $"{link.File} cannot be read: {failed.Message.TrimEnd('.')}";
         }

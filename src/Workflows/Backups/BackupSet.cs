@@ -30,7 +30,7 @@ static class BackupSet
         {
             return await LayeredDisk.OpenAsync(files, open);
         }
-        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
             return null;
         }

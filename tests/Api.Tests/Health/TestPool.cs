@@ -88,7 +88,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
         public HostReport Own() => pool.ReportOf(self);
 
-        public Task<HostReport?> AskAsync(HostReply host) => Task.FromResult<HostReport?>(Ask(host, calls: 6));
+        public Task<HostReport?> AskAsync(HostReply host) =>
+            pool[host.HostId].Hangs ? new TaskCompletionSource<HostReport?>().Task : Task.FromResult<HostReport?>(Ask(host, calls: 6));
 
         public Task<StatusReply?> StatusAsync(HostReply host) => Task.FromResult<StatusReply?>(Ask(host, calls: 1).Status);
 
@@ -127,6 +128,8 @@ sealed class TestHost(int id)
     public double JoinedSeconds { get; set; } = 1e6;
 
     public bool Answers { get; set; } = true;
+
+    public bool Hangs { get; set; }
 
     public bool HoldsHostId { get; set; } = true;
 

@@ -32,6 +32,29 @@ public sealed class RestartTests
         model.Pass(30);
 
         Assert.Equal(["host2"], model.RunsOn);
+        Assert.Empty(model.Home.ServiceLog);
+    }
+
+    [Fact]
+    public void An_unreadable_record_is_reported_while_it_lasts_and_stops_no_other_restart()
+    {
+        using var model = new RestartModel();
+        var xml = $"<domain><name>web</name><uuid>{new Guid(7, 0, 0, new byte[8])}</uuid><os/><devices/></domain>";
+        model.Other.LoseRecord(model.Site.Step(model.Home, new(DefinitionAction.Register, "web", xml)).Guest!.Volume);
+        IEnumerable<WarningReply> Failures() => model.Other.Service!.Status().Ranked!.Where(one => one.Code == ProblemCode.ServiceFailed);
+
+        model.Home.PowerOff();
+        model.Pass(20);
+        Assert.Equal(["host1"], model.RunsOn);
+        Assert.Contains("guest 'web' would not be restarted", Assert.Single(Failures()).Text);
+
+        model.Pass(900);
+        Assert.Single(Failures());
+        Assert.Single(model.Other.ServiceLog, line => line.Contains("'restarting guests'", StringComparison.Ordinal));
+
+        model.Other.RegainSectors();
+        model.Pass(35);
+        Assert.Empty(Failures());
     }
 
     [Fact]
@@ -205,6 +228,7 @@ public sealed class RestartTests
         Assert.Empty(model.Fenced);
         Assert.Equal(["host2"], model.Starts);
         Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+        Assert.Empty(home.ServiceLog.Concat(other.ServiceLog));
     }
 
     [Fact]

@@ -85,6 +85,28 @@ public sealed class NodeHealthTests
     }
 
     [Fact]
+    public async Task The_status_keeps_a_failed_backup_while_another_host_hangs()
+    {
+        await using var cluster = await NodeCluster.CreateAsync(ioTimeout: 2);
+        var nodes = await cluster.StartAsync(1, 2);
+        var spm = await NodeCluster.LeaderAsync(nodes);
+        await NodeCluster.AcquaintedAsync(nodes);
+        await RunAsync(spm, $"backup report {cluster.Run.At("backups")} --result exit-code");
+        await AwaitVerdictAsync(spm, exitCode: 1, ProblemCode.BackupFailed);
+
+        var hung = nodes.Single(node => node != spm);
+        hung.Freeze();
+        // The longest limit keeps a busy machine from deciding the result.
+        var run = await CliTool.RunAsync("env", "SPM_DOMAIN_TIMEOUT=5", CliSpm.Program, "status", "--json", "--url", spm.Url);
+        hung.Thaw();
+
+        var health = JsonSerializer.Deserialize<StatusReply>(run, WireJson.Options)!.Health!;
+        Assert.Equal(Severity.Warning, health.Verdict);
+        Assert.Contains(health.Problems, problem => problem.Code == ProblemCode.BackupFailed);
+        Assert.Contains(health.Problems, problem => problem.Code == ProblemCode.Unchecked);
+    }
+
+    [Fact]
     public async Task A_terminal_keeps_the_notes_of_a_backup_and_the_events_name_the_disk_of_a_revert()
     {
         DemoTools.Need("tmux", "qemu-img");

@@ -9,6 +9,7 @@ using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Startup;
+using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Composition;
 
@@ -51,10 +52,11 @@ public sealed class DiagnosticsTests : IDisposable
     }
 
     [Fact]
-    public async Task An_exception_that_ends_a_background_loop_is_logged_at_every_level()
+    public void A_defect_in_a_background_service_is_logged_at_every_level()
     {
         Open("error");
-        await new BackgroundLoop("polling", _ => InjectedBug<Task>()).RunAsync(CancellationToken.None);
+        var loops = new BackgroundLoops(new ManualClock(), new ListLogger());
+        _ = loops.EveryAsync("polling", TimeSpan.FromSeconds(1), InjectedBug<Task>, CancellationToken.None);
         AssertTrace("defect node: the background service 'polling' failed");
     }
 

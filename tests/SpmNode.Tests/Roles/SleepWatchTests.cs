@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using OvirtSpm.Coordination;
 using OvirtSpm.Node.Roles;
 using OvirtSpm.Tests.Doubles;
 
@@ -18,7 +19,7 @@ public sealed class SleepWatchTests : IAsyncDisposable
     public SleepWatchTests()
     {
         watch = new SleepWatch(logind, gate, clock, log);
-        running = watch.RunAsync(stop.Token);
+        running = watch.RunAsync(new BackgroundLoops(clock, log), stop.Token);
     }
 
     [Fact]

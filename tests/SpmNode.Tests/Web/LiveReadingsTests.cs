@@ -2,6 +2,7 @@ using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
@@ -31,7 +32,7 @@ public sealed class LiveReadingsTests
         pool.Leader = 2;
         pool.Refresh();
         using var stop = new CancellationTokenSource();
-        var recording = readings.Space.RecordAsync(stop.Token);
+        var recording = readings.Space.RecordAsync(new BackgroundLoops(clock, new ListLogger()), stop.Token);
         for (var free = 1; free <= 290; free++)
         {
             pool.Space = pool.Space with { FreeBytes = free };

@@ -49,7 +49,7 @@ static class ArchiveFiles
         {
             return Read(path);
         }
-        catch (Exception unreadable) when (unreadable is Refusal or IOException or UnauthorizedAccessException)
+        catch (Exception unreadable) when (Defects.IsExpected(unreadable))
         {
             warn($"an archive is skipped: {unreadable.Message}");
             return null;

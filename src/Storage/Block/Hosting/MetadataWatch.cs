@@ -35,22 +35,9 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
             new WarningReply(WarningReply.Bad, $"{domain.Devices.PathOf(pv)} cannot be read, so no space is allocated on it")),
     ];
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            // Storage that hangs must not keep the node from stopping.
-            try
-            {
-                await PollAsync().WaitAsync(stop);
-            }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
-            {
-                return;
-            }
-            await Pause.ForAsync(Interval, clock, stop);
-        }
-    }
+    /// <remarks>Storage that hangs must not keep the node from stopping.</remarks>
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("metadata archive", Interval, () => PollAsync().WaitAsync(stop), stop);
 
     public async Task PollAsync()
     {
@@ -71,8 +58,12 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         }
         catch (Exception failed) when (failed is IOException or ObjectDisposedException)
         {
-            // The lease renewals report failed storage, and a drained device may have been closed meanwhile.
             await (Devices?.CheckFailureAsync() ?? Task.CompletedTask);
+            // A drained device may have been closed meanwhile, which is no failure.
+            if (failed is IOException)
+            {
+                throw;
+            }
         }
     }
 

@@ -76,7 +76,7 @@ static class VolumeGroupParts
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
         var paths = new PathWatch(multipath, () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         domain.Devices.HasNoPath = paths.HasNoPath;
-        var crypt = new EncryptionWatch(() => LuksDevices.ReadAsync(domain.Lun.DevicePaths), ThisHost.BootClock);
+        var crypt = new EncryptionWatch(() => LuksDevices.ReadAsync(domain.Lun.DevicePaths));
         var renewals = new RenewalFile(node.Sockets, domain, identity.HostId, identity.BootId);
         var devices = new DeviceWatch(domain, openAgain, () => membership.Keeper?.LastRenewal) { Renewals = renewals };
         var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log)
@@ -94,11 +94,7 @@ static class VolumeGroupParts
         return new KindParts(volumes, guests, growth.Refusals)
         {
             Space = space,
-            Background =
-            [
-                new("path monitoring", paths.RunAsync), new("encryption monitoring", crypt.RunAsync),
-                new("metadata archive", metadata.RunAsync),
-            ],
+            Background = [paths.RunAsync, crypt.RunAsync, metadata.RunAsync],
             WarmUpCommit = CommitWarmup.RunAsync, MustRestart = devices.Replaced,
             DataPath = dataPath.Describe(), Delegated = new DelegatedLun(domain, maps, () => membership.Generation, imager),
             Guard = () => GuardHolds(options, domain, activator, log),

@@ -34,7 +34,7 @@ sealed class LunCandidates(string sysfs = "/sys")
             {
                 found.Add(await InspectAsync(path));
             }
-            catch (Exception closed) when (closed is Refusal or IOException)
+            catch (Exception closed) when (Defects.IsExpected(closed))
             {
                 // Skip a LUN that is in use or does not respond.
             }

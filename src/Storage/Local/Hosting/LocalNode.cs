@@ -1,7 +1,9 @@
+using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
+using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Node.Hosting;
@@ -24,7 +26,6 @@ sealed class LocalNode : INodeService
     readonly GuestService guests;
     readonly GrowthRefusals refused;
     readonly SpaceMonitor space;
-    readonly TimeProvider clock;
     readonly Func<string> metrics;
     readonly NodeTasks tasks;
     readonly LocalHistory history;
@@ -35,17 +36,20 @@ sealed class LocalNode : INodeService
 
     public LocalNode(
         ILocalStore store, LocalStoragePool pool, OpenVolumes active, GuestService guests, GrowthRefusals refused, SpaceMonitor space,
-        LocalHistory history, (string Name, string Url) self, Func<string> metrics, RequestIds ids, TimeProvider clock,
+        LocalHistory history, (string Name, string Url) self, Func<string> metrics, RequestIds ids, TimeProvider clock, ILogger log,
         IHooks? hooks = null)
     {
         this.active = active;
         this.hooks = new PoolHooks(hooks, volume => Task.FromResult<string?>(LocalDescription.PathOf(volume, store)));
         hooked = new HookedPool(pool, this.hooks, pool);
-        (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics, this.clock) = (store, pool, guests, refused, space, history, self, metrics, clock);
+        (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics) = (store, pool, guests, refused, space, history, self, metrics);
         tasks = new NodeTasks(() => hooked, ids, clock, ended => history.Note(NodeEvents.Of(ended)));
         Transfers = new NodeTransfers(tasks, () => hooked, clock);
         Hosts = new OnlyHost(self.Name);
+        Loops = new BackgroundLoops(clock, log) { IsExcused = () => last.HasFailed };
     }
+
+    public BackgroundLoops Loops { get; }
 
     public IHostService Hosts { get; }
 
@@ -64,13 +68,7 @@ sealed class LocalNode : INodeService
         await PollAsync();
         guests.Restore();
         ready();
-        var tending = store.TendAsync(stop).NoteDefects("periodic maintenance");
-        while (!stop.IsCancellationRequested)
-        {
-            await Task.WhenAny(Task.Delay(PollInterval, clock, stop));
-            await PollAsync();
-        }
-        await tending;
+        await Task.WhenAll(store.TendAsync(Loops, stop), Loops.EveryAsync("space monitoring", PollInterval, PollAsync, stop));
         await guests.StopAsync();
     }
 
@@ -85,6 +83,7 @@ sealed class LocalNode : INodeService
             .. refused.Warnings(),
             .. guests.PauseWarnings,
             .. now.Warnings.Select(text => new WarningReply(level, text) { Code = ProblemCode.Storage }),
+            .. Loops.Warnings,
         ];
         if (SpaceMonitor.Warning(now.Space, space.Watch) is { } low)
         {
@@ -175,11 +174,12 @@ sealed class LocalNode : INodeService
             active.All = [.. volumes.Where(volume => volume.Use != VolumeUse.None).Select(volume => new ActiveVolumeReply(
                 volume.Name, volume.Use == VolumeUse.Read, store.PathOf(volume), volume.AllocatedBytes, Math.Max(volume.Notes.SizeBytes, volume.AllocatedBytes), 0, 0))];
         }
-        catch (Exception failed) when (failed is IOException or Refusal)
+        catch (Exception failed) when (Defects.IsExpected(failed))
         {
-            last = last with { Warnings = [$"{store.Place} cannot be read: {failed.Message}"] };
+            last = last with { Warnings = [$"{store.Place} cannot be read: {failed.Message}"], HasFailed = true };
         }
     }
 
-    internal sealed record PollResult(PoolSpace Space, IReadOnlyList<StoredVolume> Volumes, IReadOnlyList<string> Warnings);
+    internal sealed record PollResult(
+        PoolSpace Space, IReadOnlyList<StoredVolume> Volumes, IReadOnlyList<string> Warnings, bool HasFailed = false);
 }

@@ -23,6 +23,8 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
 
     public INodeService Service => node;
 
+    public BackgroundLoops Loops => node.Loops;
+
     public void Announce(string listening)
     {
         if (Environment.GetEnvironmentVariable("SPM_SANDBOXED") == "1")
@@ -56,7 +58,7 @@ sealed class LocalRuntime(ILocalStore store, NodeServices services) : IDomainRun
         var space = new SpaceMonitor(clock, log) { OnLevel = what => history.Note(PoolEvent.Of(EventKind.SpaceLevel, what)) };
         var node = new LocalNode(
             store, new LocalStoragePool(store, ports), open, guests, refusals, space, history, (options.Name!, address.Url), page.Read,
-            new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock,
+            new RequestIds(0, RandomIdentity.Guid(ThisHost.Choice)), clock, log,
             ThisHost.Hooks(log.Warn)) { Backups = new BackupAges(options.State, store.Uuid, metrics.Meter, clock) };
         page.Volumes = () => [.. node.Seen.Volumes.Select(volume => LocalDescription.InfoOf(volume, store.Uuid))];
         metrics.Readings = () => new NodeReadings(

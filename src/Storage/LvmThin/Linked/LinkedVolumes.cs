@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination;
 using OvirtSpm.DataPath.Nbd.Client;
 
 namespace OvirtSpm.Storage.LvmThin.Linked;
@@ -143,38 +144,32 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
             await ReconnectAsync(group, CancellationToken.None);
             await ReleaseAsync();
         }
-        catch (Exception later) when (later is Refusal or IOException)
+        catch (Exception later) when (Defects.IsExpected(later))
         {
             // Open the domain anyway; activating the affected volume reports the error.
         }
     }
 
     /// <summary>Restarts the missing cache processes of volumes in use, until it is stopped.</summary>
-    public async Task TendAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            await Task.Delay(PollInterval, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (!stop.IsCancellationRequested && NbdDevices.List(templates.Sockets).Any(device => device.IsUsed))
-            {
-                await PollAsync(stop);
-            }
-        }
-    }
+    public Task TendAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("linked volumes", PollInterval, () => PollAsync(stop), stop);
 
     /// <summary>Deletes the cache of a removed template.</summary>
     public Task ForgetAsync(Guid template) => templates.ForgetAsync(template);
 
     async Task PollAsync(CancellationToken stop)
     {
+        if (!NbdDevices.List(templates.Sockets).Any(device => device.IsUsed))
+        {
+            return;
+        }
         await gate.WaitAsync(CancellationToken.None);
         try
         {
-            await ReconnectAsync(await store.ReadGroupAsync(), stop);
-        }
-        catch (Exception later) when (later is Refusal or IOException)
-        {
-            // The group cannot be read; the next poll retries.
+            if (await ReconnectAsync(await store.ReadGroupAsync(), stop) is { } failure)
+            {
+                throw Refusal.Unavailable($"guests wait for the cache of their template: {failure}");
+            }
         }
         finally
         {
@@ -182,19 +177,22 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         }
     }
 
-    async Task ReconnectAsync(ThinGroup group, CancellationToken stop)
+    /// <returns>Why a volume could not be connected; null if all were.</returns>
+    async Task<string?> ReconnectAsync(ThinGroup group, CancellationToken stop)
     {
+        string? failure = null;
         foreach (var volume in group.Finished.Where(volume => volume.Notes.IsLinked && Maps.Find(group.MapOf(volume.Logical)) is not null).DistinctBy(volume => volume.Notes.Origin))
         {
             try
             {
                 await ConnectAsync(group, volume, stop);
             }
-            catch (Exception later) when (later is Refusal or IOException or OperationCanceledException)
+            catch (Exception later) when (Defects.IsExpected(later))
             {
-                // Guests keep waiting; the next poll retries.
+                failure ??= later.Message;
             }
         }
+        return failure;
     }
 
     async Task<string> ConnectAsync(ThinGroup group, ThinVolume volume, CancellationToken stop)

@@ -21,21 +21,8 @@ sealed class PathWatch(IMultipath multipath, Func<IReadOnlyList<string>> devices
 
     public bool HasNoPath(string device) => Current.Any(one => one.Device == device && one.Map.Usable == 0);
 
-    public async Task RunAsync(CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            try
-            {
-                await PollAsync(stop);
-            }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
-            {
-                return;
-            }
-            await Pause.ForAsync(Interval, clock, stop);
-        }
-    }
+    public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
+        loops.EveryAsync("path monitoring", Interval, () => PollAsync(stop), stop);
 
     public async Task PollAsync(CancellationToken stop)
     {
