@@ -22,13 +22,13 @@ public sealed class GuestDoublesTests : IDisposable
     [Fact]
     public void A_silent_domain_prevents_a_start_only_until_a_former_double_is_seen_alone()
     {
-        var own = new DefinitionStepReply(Disks: [Found("vda")]);
+        void Refuse(bool hasSilence) => GuestDoubles.Refuse(Guest, [Found("vda")], [], hasSilence, Marks);
         Marks.Add(Guid.AllBitsSet);
-        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => GuestDoubles.Refuse(Guest, [own, null], Marks)).Message);
+        Assert.Contains("does not respond", Assert.Throws<Refusal>(() => Refuse(hasSilence: true)).Message);
 
-        GuestDoubles.Refuse(Guest, [own, new()], Marks);
+        Refuse(hasSilence: false);
 
-        Assert.Null(Record.Exception(() => GuestDoubles.Refuse(Guest, [own, null], Marks)));
+        Assert.Null(Record.Exception(() => Refuse(hasSilence: true)));
     }
 
     [Theory]
@@ -38,10 +38,10 @@ public sealed class GuestDoublesTests : IDisposable
     [InlineData("vdb", DefinitionReply.Moving, null)]
     public void A_guest_does_not_start_while_another_domain_has_its_writable_disk_or_record(string target, string? state, string? advice)
     {
-        var own = new DefinitionStepReply(Disks: [Found("vda"), Found("vdb")]);
+        List<DiskSourceReply> disks = [Found("vda"), Found("vdb"), Found(target, "old")];
         var record = state is null ? null : new DefinitionReply("vm", Guid.AllBitsSet, "", state, null, null, []);
 
-        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, [own, new(record, Disks: [Found(target, "old")])], Marks));
+        var refusal = Record.Exception(() => GuestDoubles.Refuse(Guest, disks, [record], hasSilence: false, Marks));
 
         Assert.Equal(advice is null, refusal is null);
         Assert.Contains(advice ?? "", refusal?.Message ?? "");

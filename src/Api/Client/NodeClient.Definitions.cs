@@ -32,6 +32,9 @@ sealed partial class NodeClient
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         SendAsync<RestartReply>(HttpMethod.Post, $"{Definition(guest)}/restart", request, once: true);
 
+    public DefinitionSteps Steps => new(StepAsync);
+
+    /// <summary>Passes on a step that this node has received. Other callers use <see cref="Steps"/>.</summary>
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) =>
         SendAsync<DefinitionStepReply>(HttpMethod.Put, "v1/definition-steps", step, once: true);
 

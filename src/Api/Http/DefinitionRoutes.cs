@@ -22,15 +22,14 @@ static class DefinitionRoutes
     {
         IGuestDefinitions Definitions() => node.Definitions
             ?? throw Refusal.Unsupported("guests are registered in a domain on a LUN or in a directory. Choose one with --domain.");
-        async Task<DefinitionReply> ChangeAsync(DefinitionStep step) => (await Definitions().StepAsync(step)).Guest!;
+        var steps = new DefinitionSteps(step => Definitions().StepAsync(step));
 
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-                ApiServer.Audited(
-                    node, http, ChangeAsync(new(DefinitionAction.Register, guest, request?.Xml) { Restart = request?.Restart })));
+                ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
-            ApiServer.Audited(node, http, ChangeAsync(new(DefinitionAction.Unregister, guest) { Force = force == true })));
+            ApiServer.Audited(node, http, steps.UnregisterAsync(guest, force == true)));
         app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>
             ApiServer.Audited(node, http, Definitions().StartAsync(guest)));
         // An archive needs a larger BodyLimit than the other requests.

@@ -92,9 +92,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         bool IsComplete() => domain.Disks.Where(MayBeInPool).All(disk => found.ContainsKey(disk.Target));
         if (!IsComplete())
         {
-            await others.QueryAsync(new(DefinitionAction.Sources, withWriters ? domain.Name : "", $"{domain.Root}"), (url, reply) =>
+            await others.QueryAsync(node => node.SourcesAsync($"{domain.Root}", withWriters ? domain.Name : ""), (url, disks) =>
             {
-                reply.Disks?.ToList().ForEach(one => found.TryAdd(one.Target, (one, url)));
+                disks.ToList().ForEach(one => found.TryAdd(one.Target, (one, url)));
                 return IsComplete();
             });
         }
@@ -155,7 +155,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     {
         var use = OwnUse(guest);
         await (use is not null ? Task.CompletedTask
-            : others.QueryAsync(new(DefinitionAction.Use, $"{guest}"), (_, reply) => (use = reply.Use) is not null));
+            : others.QueryAsync(node => node.UseAsync(guest), (_, reply) => (use = reply) is not null));
         return use;
     }
 

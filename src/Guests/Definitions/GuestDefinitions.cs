@@ -43,6 +43,8 @@ sealed class GuestDefinitions : IGuestDefinitions
         Restarts = new(disks, store, sources, runs, others, folder, restarts, guest => StartAsync($"{guest}", isRestart: true));
     }
 
+    DefinitionSteps Steps => new(StepAsync);
+
     public GuestRestarts Restarts { get; }
 
     public DefinitionUpkeep Upkeep { get; }
@@ -77,7 +79,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         var started = await StartAsync(guest, isRestart: false);
         try
         {
-            await (started.Restart == true ? StepAsync(new(DefinitionAction.ResetAttempts, $"{started.Uuid}")) : Task.CompletedTask);
+            await (started.Restart == true ? Steps.ResetAttemptsAsync(started.Uuid) : Task.CompletedTask);
             return started;
         }
         catch (Refusal failed)
@@ -93,7 +95,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         var isRestart = RestartNote.Read(folder, guest) is not null;
         try
         {
-            await (isRestart || isAutostart ? StepAsync(new(DefinitionAction.CheckStart, $"{guest}")) : Task.CompletedTask);
+            await (isRestart || isAutostart ? Steps.CheckStartAsync(guest) : Task.CompletedTask);
         }
         catch (Refusal unknown) when (!isRestart && unknown.Code == RefusalCode.Invalid)
         {
@@ -118,7 +120,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         async Task SaveAsync(DiskUseReply use)
         {
             await runs.NoteStopAsync(guest, use);
-            await StepAsync(new(DefinitionAction.End, $"{guest}"));
+            await Steps.EndAsync(guest);
         }
     }
 
@@ -134,7 +136,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         }
         try
         {
-            await StepAsync(new(DefinitionAction.ReleaseDisk, $"{guest}", Names: [$"{unplugged.Disk}"]));
+            await Steps.ReleaseDiskAsync(guest, unplugged.Disk);
             return true;
         }
         catch (Refusal refused)
@@ -154,12 +156,12 @@ sealed class GuestDefinitions : IGuestDefinitions
         {
             return;
         }
-        var current = (await StepAsync(new(DefinitionAction.Find, $"{stored.Uuid}"))).Guest?.Revision;
+        var current = (await Steps.FindAsync($"{stored.Uuid}"))?.Revision;
         if (current is null || current == PortableXml.RevisionOf(stored))
         {
             return;
         }
-        foreach (var warning in (await StepAsync(new(DefinitionAction.Define, $"{stored.Uuid}"))).Guest!.Warnings ?? [])
+        foreach (var warning in (await Steps.DefineAsync($"{stored.Uuid}")).Warnings ?? [])
         {
             host.Log.Warn(warning);
         }
@@ -170,7 +172,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     {
         if (folder.Published.Contains(changed.Domain) || await store.FindAsync(changed.Domain) is not null)
         {
-            await StepAsync(new(DefinitionAction.SetDisk, $"{(await local.ReadAsync(changed.Domain)).Uuid}", Names: [changed.Target]));
+            await Steps.SetDiskAsync((await local.ReadAsync(changed.Domain)).Uuid, changed.Target);
         }
         return changed;
     }
@@ -212,7 +214,7 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return new();
             case DefinitionAction.Register:
                 var registered = await registration.RegisterAsync(step);
-                await StepAsync(new(DefinitionAction.Find, registered.Name, Direct: true));
+                await Steps.Direct.FindAsync(registered.Name);
                 return new(registered);
             case DefinitionAction.Restore:
                 return await PublishAsync(await restoration.RestoreAsync(GuestArchive.Read(step.Data), notes), notes);
@@ -223,14 +225,14 @@ sealed class GuestDefinitions : IGuestDefinitions
         return await locator.FindAsync(step.Guest, step.Direct) switch
         {
             { Own: { } own } => await ServeAsync(step, own, notes),
-            { Node: { } node } => await OtherDomains.AskAsync(node, step),
+            { Node: { } node } => await OtherDomains.PassOnAsync(node, step),
             _ => await ServeUnregisteredAsync(step),
         };
     }
 
     async Task<DefinitionReply> StartAsync(string guest, bool isRestart)
     {
-        var defined = (await StepAsync(new(DefinitionAction.Define, guest))).Guest!;
+        var defined = await Steps.DefineAsync(guest);
         var began = DateTime.UtcNow;
         try
         {

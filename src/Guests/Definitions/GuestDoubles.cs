@@ -13,11 +13,10 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     /// <exception cref="Refusal">A start, rollback or backup could take the outdated disk or record.</exception>
     public async Task RefuseAsync(RegisteredGuest guest)
     {
-        var replies = await Task.WhenAll(
-            others.AskAllAsync(new(DefinitionAction.Sources, "", $"{guest.Definition.Root}"), QueryTimeout), FindRecordsAsync(guest));
-        var hasDisksElsewhere = replies[0].Exists(reply => reply?.Disks is [_, ..]);
-        var own = new DefinitionStepReply(Disks: hasDisksElsewhere ? await sources.OwnAsync(guest.Definition, withWriters: false) : []);
-        Refuse(guest.Definition, [own, .. replies.SelectMany(all => all)], marks);
+        var (askingForDisks, askingForRecords) = (FindDisksAsync($"{guest.Definition.Root}"), FindRecordsAsync($"{guest.Uuid}"));
+        var (disks, records) = (await askingForDisks, await askingForRecords);
+        var own = disks.Found is [] ? [] : await sources.OwnAsync(guest.Definition, withWriters: false);
+        Refuse(guest.Definition, [.. own, .. disks.Found], records.Found, disks.HasSilence || records.HasSilence, marks);
     }
 
     /// <summary>Removes a guest's marks once its doubles are gone, so that a later outage does not keep it from starting here.</summary>
@@ -34,13 +33,13 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
         {
             return;
         }
-        var query = new DefinitionStep(DefinitionAction.Sources, "", RegisteredSource.QueryFor(disk));
-        var (replies, name) = (await others.AskAllAsync(query, QueryTimeout), alias ?? $"{disk}");
-        if (replies.Exists(reply => reply?.Disks is [_, ..]))
+        var (found, hasSilence) = await FindDisksAsync(RegisteredSource.QueryFor(disk));
+        var name = alias ?? $"{disk}";
+        if (found is not [])
         {
-            throw SeveralDisks($"disk '{name}'", [name, .. replies.SelectMany(reply => reply?.Disks ?? []).Select(NameOf)]);
+            throw SeveralDisks($"disk '{name}'", [name, .. found.Select(NameOf)]);
         }
-        if (replies.Contains(null))
+        if (hasSilence)
         {
             throw Undecided($"disk '{name}'");
         }
@@ -64,8 +63,8 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     /// <exception cref="Refusal">Several domains have a record, so a request that names no domain could reach the wrong one.</exception>
     public async Task RequireOneRecordAsync(string guest)
     {
-        var elsewhere = (await others.AskAllAsync(new(DefinitionAction.Find, guest), QueryTimeout)).Count(IsRecord);
-        if (elsewhere > 1 || elsewhere == 1 && IsRecord(new((await store.FindAsync(guest))?.Describe())))
+        var elsewhere = (await FindRecordsAsync(guest)).Found.Count(IsRecord);
+        if (elsewhere > 1 || elsewhere == 1 && IsRecord((await store.FindAsync(guest))?.Describe()))
         {
             throw SeveralRecords(guest);
         }
@@ -74,20 +73,23 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     /// <exception cref="Refusal">The other record may be in a domain that does not respond.</exception>
     public async Task<bool> HasOtherRecordAsync(RegisteredGuest guest)
     {
-        var replies = await FindRecordsAsync(guest);
-        if (replies.Exists(IsRecord))
+        var (records, hasSilence) = await FindRecordsAsync($"{guest.Uuid}");
+        if (records.Exists(IsRecord))
         {
             return true;
         }
-        return replies.Contains(null) && marks.Has(guest.Uuid) ? throw Undecided($"guest '{guest.Name}'") : false;
+        return hasSilence && marks.Has(guest.Uuid) ? throw Undecided($"guest '{guest.Name}'") : false;
     }
 
-    /// <param name="replies">Null stands for a domain that has not responded.</param>
-    public static void Refuse(DomainXml portable, List<DefinitionStepReply?> replies, DoubleMarks marks)
+    /// <param name="sources">The guest's disks in all domains.</param>
+    /// <param name="records">What the other domains have of the guest.</param>
+    /// <param name="hasSilence">A domain has not responded.</param>
+    public static void Refuse(
+        DomainXml portable, List<DiskSourceReply> sources, List<DefinitionReply?> records, bool hasSilence, DoubleMarks marks)
     {
-        var found = replies.SelectMany(reply => reply?.Disks ?? []).ToLookup(disk => disk.Target);
+        var found = sources.ToLookup(disk => disk.Target);
         var disks = PortableXml.WritableReferences(portable).Where(disk => found[disk.Target].Count() > 1).ToList();
-        var hasOtherRecord = replies.Exists(IsRecord);
+        var hasOtherRecord = records.Exists(IsRecord);
         // A host that has never detached the lost domain learns of the doubles only here.
         disks.ForEach(disk => marks.Add(disk.Id));
         if (hasOtherRecord)
@@ -103,7 +105,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
             throw SeveralRecords(portable.Name);
         }
         var marked = IdsOf(portable).Where(marks.Has).ToList();
-        if (marked is not [] && replies.Contains(null))
+        if (marked is not [] && hasSilence)
         {
             throw Undecided($"guest '{portable.Name}' or one of its disks");
         }
@@ -131,8 +133,14 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     static Refusal Undecided(string subject) => Refusal.Unavailable($"{subject} was in several domains, and a domain that may have the "
         + "current one does not respond. Try again when it does, or detach it if it is lost.");
 
-    static bool IsRecord(DefinitionStepReply? reply) => reply?.Guest is { } guest && new GuestLocation(guest, null, null).IsValid;
+    static bool IsRecord(DefinitionReply? guest) => guest is not null && new GuestLocation(guest, null, null).IsValid;
 
-    Task<List<DefinitionStepReply?>> FindRecordsAsync(RegisteredGuest guest) =>
-        others.AskAllAsync(new(DefinitionAction.Find, $"{guest.Uuid}"), QueryTimeout);
+    Task<(List<DefinitionReply?> Found, bool HasSilence)> FindRecordsAsync(string guest) =>
+        others.AskAllAsync(node => node.FindAsync(guest), QueryTimeout);
+
+    async Task<(List<DiskSourceReply> Found, bool HasSilence)> FindDisksAsync(string xml)
+    {
+        var (replies, hasSilence) = await others.AskAllAsync(node => node.SourcesAsync(xml), QueryTimeout);
+        return ([.. replies.SelectMany(disks => disks)], hasSilence);
+    }
 }

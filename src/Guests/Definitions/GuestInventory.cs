@@ -101,9 +101,9 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
     /// <summary>The published files stand in for a domain that hangs, or whose node runs an earlier release.</summary>
     async Task<List<StoredGuestReply>> OtherRecordsAsync()
     {
-        var replies = await others.AskAllAsync(new(DefinitionAction.Records, ""), RecordsTimeout);
-        var records = replies.SelectMany(reply => reply?.Records ?? []).ToList();
-        if (replies.Contains(null))
+        var (replies, hasSilence) = await others.AskAllAsync(node => node.RecordsAsync(), RecordsTimeout);
+        var records = replies.SelectMany(reply => reply).ToList();
+        if (hasSilence)
         {
             records.AddRange(LibvirtFiles.In(folder.Location, "*.xml").Select(domain => new StoredGuestReply($"{domain.Root}", null)));
         }

@@ -19,9 +19,9 @@ sealed class GuestLocator(DefinitionStore store, OtherDomains others)
         var best = await store.FindAsync(guest) is { } own ? new GuestLocation(own.Describe(), own, null) : null;
         if (!isDirect && best is not { IsValid: true })
         {
-            await others.QueryAsync(new(DefinitionAction.Find, guest), (url, reply) =>
+            await others.QueryAsync(node => node.FindAsync(guest), (url, found) =>
             {
-                best = new[] { best, reply.Guest is null ? null : new(reply.Guest, null, url) }.MaxBy(one => one?.Rank);
+                best = new[] { best, found is null ? null : new(found, null, url) }.MaxBy(one => one?.Rank);
                 return best is { IsValid: true };
             });
         }

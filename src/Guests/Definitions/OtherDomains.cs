@@ -12,7 +12,9 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     public Func<string, DefinitionStep, TimeSpan, Task<DefinitionStepReply>> Query { get; init; } =
         (url, step, timeout) => AskWhileProbedAsync(url, step, timeout, clock);
 
-    public static async Task<DefinitionStepReply> AskAsync(string url, DefinitionStep step)
+    public static DefinitionSteps At(string url) => new(step => PassOnAsync(url, step));
+
+    public static async Task<DefinitionStepReply> PassOnAsync(string url, DefinitionStep step)
     {
         await using var node = new NodeClient(url);
         return await node.StepAsync(step with { Direct = true });
@@ -39,19 +41,19 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     /// <summary>Queries all nodes at once. A domain that hangs causes no delay if the others have the answer.</summary>
     /// <param name="take">Receives each node's address and reply, and returns whether the answer is complete.</param>
     /// <exception cref="Refusal">The answer is incomplete, and a node has failed.</exception>
-    public async Task QueryAsync(DefinitionStep step, Func<string, DefinitionStepReply, bool> take)
+    public async Task QueryAsync<T>(Func<DefinitionSteps, Task<T>> ask, Func<string, T, bool> take)
     {
         Refusal? failure = null;
-        for (var open = urls().Select(url => TryAsync(url, step, QueryTimeout)).ToList(); open is not [];)
+        for (var open = urls().Select(url => TryAsync(url, ask, QueryTimeout)).ToList(); open is not [];)
         {
             var first = await Task.WhenAny(open);
             open.Remove(first);
             var (url, reply, refused) = await first;
-            if (reply is not null && take(url, reply))
+            if (refused is null && take(url, reply))
             {
                 return;
             }
-            failure ??= refused;
+            failure ??= refused is { IsUnknownRoute: true } or { Code: RefusalCode.Unsupported } ? null : refused;
         }
         if (failure is not null)
         {
@@ -59,9 +61,13 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
         }
     }
 
-    /// <returns>Each node's reply, or null if it has failed.</returns>
-    public async Task<List<DefinitionStepReply?>> AskAllAsync(DefinitionStep step, TimeSpan timeout) =>
-        [.. (await Task.WhenAll(urls().Select(url => TryAsync(url, step, timeout)))).Select(answer => answer.Reply)];
+    /// <returns>The replies, and whether a node has failed to give one.</returns>
+    public async Task<(List<T> Replies, bool HasSilence)> AskAllAsync<T>(Func<DefinitionSteps, Task<T>> ask, TimeSpan timeout)
+    {
+        var answers = await Task.WhenAll(urls().Select(url => TryAsync(url, ask, timeout)));
+        var replies = answers.Where(answer => answer.Failure is null).Select(answer => answer.Reply).ToList();
+        return (replies, replies.Count < answers.Length);
+    }
 
     /// <summary>The timeout applies to a probe, because the node may first have to read all volumes.</summary>
     static async Task<DefinitionStepReply> AskWhileProbedAsync(string url, DefinitionStep step, TimeSpan timeout, TimeProvider clock)
@@ -82,8 +88,7 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     {
         try
         {
-            var reply = await Query(url, new(DefinitionAction.Sources, "", definitions[0]) { Definitions = definitions }, QueryTimeout);
-            return (reply.Sources ?? []).ToDictionary(guest => guest.Index);
+            return (await Queries(url, QueryTimeout).SourcesOfEachAsync(definitions)).ToDictionary(guest => guest.Index);
         }
         catch (Refusal unknown) when (unknown.Code == RefusalCode.Invalid)
         {
@@ -92,15 +97,17 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
         }
     }
 
-    async Task<(string Url, DefinitionStepReply? Reply, Refusal? Failure)> TryAsync(string url, DefinitionStep step, TimeSpan timeout)
+    DefinitionSteps Queries(string url, TimeSpan timeout) => new(step => Query(url, step, timeout));
+
+    async Task<(string Url, T Reply, Refusal? Failure)> TryAsync<T>(string url, Func<DefinitionSteps, Task<T>> ask, TimeSpan timeout)
     {
         try
         {
-            return (url, await Query(url, step, timeout), null);
+            return (url, await ask(Queries(url, timeout)), null);
         }
         catch (Refusal failed)
         {
-            return (url, null, failed is { IsUnknownRoute: true } or { Code: RefusalCode.Unsupported } ? null : failed);
+            return (url, default!, failed);
         }
     }
 }

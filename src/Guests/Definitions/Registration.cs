@@ -23,7 +23,7 @@ sealed class Registration(
         if (found is { Node: { } node } && step.Xml is null && found.Guest.Uuid == domain.Uuid)
         {
             // Only that node can tell a rename from a leftover.
-            return (await OtherDomains.AskAsync(node, step)).Guest!;
+            return (await OtherDomains.PassOnAsync(node, step)).Guest!;
         }
         if (found is { Own: { } renamed } && step.Xml is null && DefinitionClashes.IsRename(domain, renamed))
         {
@@ -37,7 +37,7 @@ sealed class Registration(
         }
         if (found?.Node is { } owner)
         {
-            return (await OtherDomains.AskAsync(owner, step)).Guest!;
+            return (await OtherDomains.PassOnAsync(owner, step)).Guest!;
         }
         var stored = found?.Own is { Record: not null } known ? known.Definition : null;
         var portable = await sources.MakePortableAsync(domain, stored);
@@ -46,7 +46,7 @@ sealed class Registration(
         await gate.CheckAsync(portable, isFromLibvirt: step.Xml is null, notes);
         if (stored is null && await HomeOfAsync(portable) is { } home && found is null && !step.Direct)
         {
-            return (await OtherDomains.AskAsync(home, step)).Guest!;
+            return (await OtherDomains.PassOnAsync(home, step)).Guest!;
         }
         // Unreadable files must not leave an empty volume behind, which would keep the guest from starting.
         var files = FirmwareFiles.Of(portable, folder.Root);
@@ -169,7 +169,7 @@ sealed class Registration(
         var found = await locator.FindAsync(step.Guest, step.Direct);
         if (found is { Node: { } node })
         {
-            return (await OtherDomains.AskAsync(node, step)).Guest!;
+            return (await OtherDomains.PassOnAsync(node, step)).Guest!;
         }
         if (found?.Own is not { Record: not null } guest)
         {

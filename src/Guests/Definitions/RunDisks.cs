@@ -36,8 +36,7 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
         {
             try
             {
-                var probe = new DefinitionStep(DefinitionAction.ProbeDisk, $"{domain.Uuid}", Names: [disk]);
-                await (node is null ? ProbeAsync(disk) : OtherDomains.AskAsync(node, probe));
+                await (node is null ? ProbeAsync(disk) : OtherDomains.At(node).ProbeDiskAsync(domain.Uuid, disk));
                 return;
             }
             catch (Refusal refused)

@@ -21,9 +21,8 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     public async Task<List<DiskHolder>> AllAsync(DomainXml portable, FenceOrder? fence)
     {
         var nodes = (await sources.ResolveAsync(portable)).Values.Select(disk => disk.Node).Distinct();
-        var step = new DefinitionStep(DefinitionAction.Holders, "", $"{portable.Root}") { Fence = fence };
-        var replies = await Task.WhenAll(nodes.Select(async node =>
-            node is null ? await OwnAsync(portable, fence) : (await OtherDomains.AskAsync(node, step)).Holders ?? []));
+        var replies = await Task.WhenAll(nodes.Select(node =>
+            node is null ? OwnAsync(portable, fence) : OtherDomains.At(node).HoldersAsync($"{portable.Root}", fence)));
         return [.. replies.SelectMany(holders => holders)];
     }
 

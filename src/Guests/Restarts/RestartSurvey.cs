@@ -99,5 +99,5 @@ sealed class RestartSurvey(
     }
 
     async Task<HashSet<string>> ReadRenewingElsewhereAsync() =>
-        [.. (await others.AskAllAsync(new(DefinitionAction.Renewing, ""), QueryTimeout)).SelectMany(reply => reply?.Names ?? [])];
+        [.. (await others.AskAllAsync(node => node.RenewingAsync(), QueryTimeout)).Replies.SelectMany(hosts => hosts)];
 }

@@ -77,7 +77,7 @@ sealed class DomainChoice(DomainRoute route)
     {
         try
         {
-            var users = (await node.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+            var users = await node.Steps.UsersAsync();
             return users.Any(user => user.Name == guest && GuestSnapshot.WritableVolumesOf(user).Any());
         }
         catch (Refusal)

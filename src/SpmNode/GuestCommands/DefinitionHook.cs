@@ -27,7 +27,12 @@ static class DefinitionHook
             return;
         }
         await using var node = TokenClient.OfUser(url, StartTimeout);
-        var guest = (await node.StepAsync(new(action, $"{domain.Uuid}", $"{domain.Root}"))).Guest;
+        var guest = await (action switch
+        {
+            DefinitionAction.Begin => node.Steps.BeginAsync(domain.Uuid, $"{domain.Root}"),
+            DefinitionAction.Arrive => node.Steps.ArriveAsync(domain.Uuid, $"{domain.Root}"),
+            _ => node.Steps.FindAsync($"{domain.Uuid}"),
+        });
         if (operation == "restore")
         {
             // H8 does not apply: saved memory fits only the hardware that it was saved with, and G7 has checked its disks.
@@ -41,7 +46,7 @@ static class DefinitionHook
         if (PortableXml.RevisionOf(domain) is not null)
         {
             await using var node = TokenClient.OfUser(url, PublishTimeout);
-            await ((Task)node.StepAsync(new(DefinitionAction.Find, domain.Name))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)node.Steps.FindAsync(domain.Name)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

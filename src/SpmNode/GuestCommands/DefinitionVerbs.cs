@@ -57,7 +57,7 @@ static class DefinitionVerbs
         {
             // With --domain, a repetition must not find the guest's other record.
             var removed = DomainRoute.Current is { IsNamed: true }
-                ? (await node.StepAsync(new(DefinitionAction.Unregister, guest, Direct: true) { Force = parsed.GetValue(force) })).Guest!
+                ? await node.Steps.Direct.UnregisterAsync(guest, parsed.GetValue(force))
                 : await node.UnregisterGuestAsync(guest, parsed.GetValue(force));
             await (await OtherHostsAsync(node)).WarnOfLeftoversAsync(removed);
             return removed;
@@ -114,7 +114,7 @@ static class DefinitionVerbs
     {
         try
         {
-            return (await node.StepAsync(new(DefinitionAction.Find, guest))).Guest;
+            return await node.Steps.FindAsync(guest);
         }
         catch (Refusal)
         {

@@ -114,7 +114,7 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         var (domain, sources) = (DomainXml.Parse($"{portable}"), new List<DiskSourceReply>());
         foreach (var node in nodes.Values)
         {
-            sources.AddRange((await node.StepAsync(new(DefinitionAction.Sources, "", $"{portable}", Direct: true))).Disks ?? []);
+            sources.AddRange(await node.Steps.Direct.SourcesAsync($"{portable}"));
         }
         foreach (var disk in domain.Disks.Where(disk => ImageReference.Of(disk) is not null))
         {

@@ -66,7 +66,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     {
         await using var node = context.Connect(own[0].Url);
         await node.OnAsync(request.On);
-        if (await node.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}")) is not { Data: { } data } reply)
+        if (await node.Steps.ExportAsync(guest.Uuid) is not ({ } data, var warnings))
         {
             return;
         }
@@ -76,7 +76,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         {
             archive = await new LastRun(context, guest, own).ArchiveAsync(node, archive);
         }
-        captured.Add((archive, reply.Warnings ?? []));
+        captured.Add((archive, warnings));
     }
 
     static bool IsOf(BackupManifest backup, ImageReference disk)

@@ -12,7 +12,7 @@ static class GuestLookup
     {
         try
         {
-            return (await node.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+            return await node.Steps.UsersAsync();
         }
         catch (Refusal unable) when (unable.IsUnknownRoute
             || unable.Code is RefusalCode.Invalid or RefusalCode.Unsupported or RefusalCode.Denied)

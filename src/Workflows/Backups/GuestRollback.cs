@@ -21,7 +21,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
     {
         var silent = await ReadDomainsAsync(url);
         await using var node = context.Connect(domains[0].Url!);
-        if ((await node.StepAsync(new(DefinitionAction.Find, uuid))).Guest is not { } guest)
+        if (await node.Steps.FindAsync(uuid) is not { } guest)
         {
             await RequireLostAsync(node, silent);
             context.Warn($"the pool has neither guest '{name}' nor its disks, so it is restored as without --in-place");
@@ -70,7 +70,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         {
             throw Refusal.NotFound($"{absence}, but domain '{silent}' does not respond. If it is lost, detach it or omit --in-place.");
         }
-        if ((await node.StepAsync(new(DefinitionAction.Find, name))).Guest is not null)
+        if (await node.Steps.FindAsync(name) is not null)
         {
             throw Refusal.NotFound($"{absence}, and another guest has that name. Restore a copy with --name.");
         }
@@ -99,10 +99,10 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
     /// <returns>The files in which the node has kept the present definition and firmware.</returns>
     async Task<IReadOnlyList<string>> BeginAsync(NodeClient node)
     {
-        var reply = await node.StepAsync(new(DefinitionAction.BeginRollback, uuid, Data: archive.Format()));
-        var attempt = GuestRecord.Parse(reply.Data)?.Run ?? Guid.NewGuid();
+        var (record, kept) = await node.Steps.BeginRollbackAsync(uuid, archive.Format());
+        var attempt = GuestRecord.Parse(record)?.Run ?? Guid.NewGuid();
         key = $"{attempt}";
-        return reply.Guest?.Kept ?? [];
+        return kept;
     }
 
     /// <summary>The attempt may be repeated with another checkpoint, so the key also depends on the backup.</summary>
@@ -231,7 +231,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         }
         List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
         var data = await source.ConnectAsync(archive.Definition, restored, domains, isCopy: false);
-        var after = (await node.StepAsync(new(DefinitionAction.EndRollback, uuid, Data: data))).Guest!;
+        var after = await node.Steps.EndRollbackAsync(uuid, data);
         foreach (var id in before.Disks.Except(after.Disks))
         {
             var alias = volumes.Find(volume => volume.DiskId == id && VolumePart.IsTop(volume))?.Alias;

@@ -144,7 +144,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         try
         {
-            await node.StepAsync(new(DefinitionAction.Define, $"{guest.Uuid}"));
+            await node.Steps.DefineAsync($"{guest.Uuid}");
         }
         catch (Refusal failed)
         {

@@ -40,15 +40,14 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
     {
         var hosts = (await node.HostsAsync()).Where(PoolHosts.MayAnswer).Select(host => host.Name).ToList();
         var domains = disks.ToLookup(disk => disk.Url, disk => disk.Top.Volume);
-        List<DefinitionStepReply> replies = [];
+        List<(string Host, bool IsUnchanged)> runs = [];
         foreach (var inDomain in domains)
         {
-            var step = new DefinitionStep(DefinitionAction.RanLast, $"{guest.Uuid}", Names: [.. inDomain]);
-            replies.AddRange(await PoolHosts.CollectAsync<DefinitionStepReply>(
-                context.Connect, inDomain.Key, hosts, async there => [await there.StepAsync(step)], NoteSilence));
+            async Task<IReadOnlyList<(string, bool)>> AskAsync(NodeClient there) =>
+                await there.Steps.RanLastAsync(guest.Uuid, [.. inDomain]) is { } run ? [run] : [];
+            runs.AddRange(await PoolHosts.CollectAsync(context.Connect, inDomain.Key, hosts, AskAsync, NoteSilence));
         }
-        return replies.Where(reply => reply.Names is [_]).GroupBy(reply => reply.Names![0])
-            .ToDictionary(host => host.Key, host => host.Count(reply => reply.RanLast == true) == domains.Count);
+        return runs.GroupBy(run => run.Host).ToDictionary(host => host.Key, host => host.Count(run => run.IsUnchanged) == domains.Count);
     }
 
     void NoteSilence(string host, Refusal failed)
@@ -64,6 +63,6 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
     {
         await using var there = context.Connect(disks[0].Url);
         await there.OnAsync(host);
-        return (await there.StepAsync(new(DefinitionAction.Export, $"{guest.Uuid}"))).Data is { } data ? GuestArchive.Read(data) : null;
+        return (await there.Steps.ExportAsync(guest.Uuid)).Archive is { } data ? GuestArchive.Read(data) : null;
     }
 }

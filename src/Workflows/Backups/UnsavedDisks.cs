@@ -84,7 +84,7 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         foreach (var home in domains)
         {
             await using var node = context.Connect(home.Url!);
-            if ((await node.StepAsync(new(DefinitionAction.Sources, "", query, Direct: true))).Disks is [var source]
+            if (await node.Steps.Direct.SourcesAsync(query) is [var source]
                 && home.Volumes.Where(one => IsSource(one, source)).ToList() is [var volume])
             {
                 return (home, volume);

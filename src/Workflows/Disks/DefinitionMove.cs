@@ -18,34 +18,33 @@ static class DefinitionMove
         {
             throw Refusal.Invalid($"'{reference}' is already in that domain.");
         }
-        DefinitionStep Step(DefinitionAction action) => new(action, $"{guest}", Direct: true);
+        var (inSource, inTarget) = (source.Steps.Direct, target.Steps.Direct);
         // A repeated move may have another target than the interrupted one, whose copy may already be in use.
-        var (own, best) = ((await source.StepAsync(Step(DefinitionAction.Find))).Guest,
-            (await source.StepAsync(Step(DefinitionAction.Find) with { Direct = false })).Guest);
-        var there = (await target.StepAsync(Step(DefinitionAction.Find))).Guest;
+        var (own, best) = (await inSource.FindAsync($"{guest}"), await source.Steps.FindAsync($"{guest}"));
+        var there = await inTarget.FindAsync($"{guest}");
         if (best?.Volume != own?.Volume && best?.Volume != there?.Volume)
         {
-            await source.StepAsync(Step(DefinitionAction.Drop));
+            await inSource.DropAsync(guest);
             throw Refusal.Conflict($"an earlier move has put '{reference}' into a third domain, and is now complete. Move it from there.");
         }
         if (own?.State != DefinitionReply.Moving && there is { State: DefinitionReply.Running or DefinitionReply.Stopped })
         {
             throw Refusal.Conflict($"the target domain already has the guest '{there.Name}'. Unregister one of the two.");
         }
-        var record = (await source.StepAsync(Step(DefinitionAction.Leave))).Data;
+        var record = await inSource.LeaveAsync(guest);
         try
         {
-            there = (await target.StepAsync(Step(DefinitionAction.Receive) with { Data = record })).Guest!;
+            there = await inTarget.ReceiveAsync(guest, record);
         }
         catch (Refusal refused) when (refused.TransportError is null)
         {
-            if ((await target.StepAsync(Step(DefinitionAction.Find))).Guest is null)
+            if (await inTarget.FindAsync($"{guest}") is null)
             {
-                await source.StepAsync(Step(DefinitionAction.Stay));
+                await inSource.StayAsync(guest);
             }
             throw;
         }
-        await source.StepAsync(Step(DefinitionAction.Drop));
+        await inSource.DropAsync(guest);
         return await target.AskAsync(new GetVolumeRequest(there.Volume));
     }
 

@@ -24,7 +24,7 @@ static class DependentGuests
             var byName = named.GroupBy(one => one.Domain.Name);
             return [.. byName.Select(same => new DefinedGuestReply(same.Key, self) { State = same.Last().State })];
         }
-        var users = (await definitions.StepAsync(new(DefinitionAction.Users, ""))).Users ?? [];
+        var users = await new DefinitionSteps(definitions.StepAsync).UsersAsync();
         return
         [
             .. users.Where(user => user.Disks.Any(used => volumes.Contains(used.Volume ?? ""))).Select(user =>
@@ -93,13 +93,13 @@ static class DependentGuests
     /// <summary>Without its record, a guest whose disks are in another domain could neither start nor save its firmware state.</summary>
     public static async Task RefuseDetachAsync(ConnectNode connect, string url, string domain)
     {
-        var answer = await DomainQuery.AskOneAsync(connect, url, node => node.StepAsync(new(DefinitionAction.Users, "")), UsersTimeout);
+        var answer = await DomainQuery.AskOneAsync(connect, url, node => node.Steps.UsersAsync(), UsersTimeout);
         // A local domain has no records, and a node of an earlier release does not know the step.
         if (answer.Failure is { IsUnknownRoute: false, Code: not (RefusalCode.Unsupported or RefusalCode.Invalid) } failure)
         {
             throw Refusal.Unavailable($"it is unknown whether guests need domain '{domain}': {failure.Message} If none does, use --force.");
         }
-        if (answer.Value?.Users?.FirstOrDefault(user => user.IsStoredHere && user.Disks.Any(disk => disk.Volume is null)) is { } guest)
+        if (answer.Value?.FirstOrDefault(user => user.IsStoredHere && user.Disks.Any(disk => disk.Volume is null)) is { } guest)
         {
             throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
                 + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
