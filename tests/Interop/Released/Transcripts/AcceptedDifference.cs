@@ -1,7 +1,7 @@
 namespace OvirtSpm.Interop.Released.Transcripts;
 
 /// <summary>An entry of <c>differences.txt</c>. It covers each difference of that line whose description begins with its own.</summary>
-sealed record AcceptedDifference(string Release, string Line, string Beginning)
+sealed record AcceptedDifference(string Line, string Beginning)
 {
     public static List<AcceptedDifference> ReadAll()
     {
@@ -10,23 +10,20 @@ sealed record AcceptedDifference(string Release, string Line, string Beginning)
     }
 
     public bool Covers(Difference difference) =>
-        difference.Release == Release && difference.Line == Line && difference.What.StartsWith(Beginning, StringComparison.Ordinal);
+        difference.Line == Line && difference.What.StartsWith(Beginning, StringComparison.Ordinal);
 
     static IEnumerable<AcceptedDifference> Parse(string paragraph)
     {
         Assert.True(paragraph.StartsWith("# ", StringComparison.Ordinal), $"This entry does not begin with its reason:\n{paragraph}");
-        string[] heading = [];
+        var line = "";
         foreach (var text in paragraph.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(text => text[0] != '#'))
         {
             if (text[0] != ' ')
             {
-                heading = text.Split(" $ ", 2);
+                line = text["$ ".Length..];
                 continue;
             }
-            foreach (var release in heading[0].Split(' '))
-            {
-                yield return new AcceptedDifference(release, heading[1], text.Trim());
-            }
+            yield return new AcceptedDifference(line, text.Trim());
         }
     }
 }

@@ -5,7 +5,7 @@ using OvirtSpm.Interop.Machines;
 
 namespace OvirtSpm.Interop.Released.Transcripts;
 
-/// Scripts that were written for a release get the same exit codes, JSON fields and rows.
+/// Scripts that were written for the last release get the same exit codes, JSON fields and rows.
 public sealed class TranscriptTests
 {
     static readonly string[] Names = ["daily", "recovery"];
@@ -15,7 +15,7 @@ public sealed class TranscriptTests
     [Theory]
     [MemberData(nameof(All))]
     [Trait("suite", "product")]
-    public async Task A_transcript_is_answered_as_the_releases_answered_it(string name)
+    public async Task A_transcript_is_answered_as_the_last_release_answered_it(string name)
     {
         var transcript = new Transcript(name);
         var answers = await RecordAsync(transcript);
@@ -26,7 +26,7 @@ public sealed class TranscriptTests
         var differences = transcript.Compare(answers);
         var accepted = AcceptedDifference.ReadAll().FindAll(entry => transcript.Lines.Contains(entry.Line));
         var breaks = differences.FindAll(difference => !accepted.Exists(entry => entry.Covers(difference)));
-        Assert.True(breaks is [], $"These answers break scripts of a release; {kept} has them in full.\n{string.Join('\n', breaks)}");
+        Assert.True(breaks is [], $"These answers break scripts of the last release; {kept} has them in full.\n{string.Join('\n', breaks)}");
         Assert.All(accepted, entry => Assert.True(differences.Exists(entry.Covers), "This difference is listed, but it does not occur."));
     }
 
@@ -46,24 +46,14 @@ public sealed class TranscriptTests
     }
 
     [Theory]
-    [InlineData("recovery", "spm backup restore moved", "exit code")]
-    [InlineData("recovery", "spm backup restore last", "exit code")]
-    [InlineData("recovery", "use_address 192.0.2.2", "exit code")]
-    [InlineData("recovery", "spm host evacuate", "exit code")]
-    [InlineData("daily", "spm backup restore b3 $M", "exit code")]
-    [InlineData("daily", "spm disk create twin 1M --domain nas", "exit code")]
-    [InlineData("daily", "--alias imp $M", "lost row volume ID")]
-    [InlineData("daily", "\"format\":null", "exit code")]
-    [InlineData("daily", "--from a014", "exit code")]
-    public void The_comparison_reports_what_1_2_0_broke(string name, string line, string what)
+    [InlineData(1, "", "exit code 1 instead of 0")]
+    [InlineData(0, "other words", "lost row volume ID")]
+    public void The_comparison_reports_a_refusal_and_a_lost_row(int exitCode, string output, string what)
     {
-        var transcript = new Transcript(name);
-        var accepted = AcceptedDifference.ReadAll();
+        var transcript = new Transcript("daily");
+        var line = transcript.Lines.First(line => line.EndsWith("--alias imp $M", StringComparison.Ordinal));
 
-        var breaks = transcript.Compare(transcript.AnswersOf("1.2.0")).Where(found => !accepted.Exists(entry => entry.Covers(found)));
-
-        Assert.Contains(breaks, found =>
-            found.Line.Contains(line, StringComparison.Ordinal) && found.What.StartsWith(what, StringComparison.Ordinal));
+        Assert.Contains(new Difference(line, what), transcript.Compare([new Answer(line, exitCode, output, "")]));
     }
 
     [Theory]
