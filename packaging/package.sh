@@ -112,7 +112,7 @@ make_package() {
 
     find "$stage" -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
     chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm" "$stage/usr/sbin/fence_pacemaker"
-    cp "$root"/packaging/{preinst,postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
+    cp "$root"/packaging/{postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
     sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$arch/; s/@QEMU@/$qemu/; s/@SIZE@/$(du -k -s --apparent-size "$stage/usr" | cut -f1)/" \
         "$root/packaging/control" >"$stage/DEBIAN/control"
     (cd "$stage" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"
@@ -126,12 +126,10 @@ make_package() {
 }
 
 # guides DIRECTORY: installs the guides and the alerts that refer to them. A link into the source tree becomes plain text.
-# Copies of the alerts of version 1.2.0 refer to docs/troubleshooting.md.
 guides() {
     cp -r "$root/README.md" "$root/docs" "$1/" &&
         sed -i -E 's,\[([^]]+)\]\((tests/[^)#]+|[A-Z]+\.md)[^)]*\),\1 (\2 in the source),g' "$1/README.md" &&
         sed -i -E 's,\[([^]]+)\]\(\.\./\.\./([^)#]+)[^)]*\),\1 (\2 in the source),g' "$1"/docs/*/*.md &&
-        ln -s reference/troubleshooting.md "$1/docs/troubleshooting.md" &&
         sed 's| docs/| /usr/share/doc/ovirt-spm/docs/|' "$root/docker/alerts.yml" >"$1/examples/alerts.yml"
 }
 

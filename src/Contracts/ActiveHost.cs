@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-
 namespace OvirtSpm.Contracts;
 
 /// <summary>A host that has a volume active.</summary>
@@ -9,11 +7,11 @@ namespace OvirtSpm.Contracts;
 /// <c>write</c>, <c>read</c> or <c>prepare</c>; <c>unreadable</c> if the host's activation map is damaged; or <c>possible</c> for an oVirt
 /// host, which records no activations.
 /// </param>
-public sealed partial record ActiveHost(string? Name, int? HostId, string Use)
+public sealed record ActiveHost(string? Name, int? HostId, string Use)
 {
     public const string Write = "write", Read = "read", Prepare = "prepare", Unreadable = "unreadable", Possible = "possible";
 
-    /// <summary>What follows the host in <see cref="VolumeReply.ActiveOn"/>. All releases write the same words.</summary>
+    /// <summary>What follows the host in <see cref="VolumeReply.ActiveOn"/>.</summary>
     static readonly Dictionary<string, string> suffixes = new()
     {
         [Write] = "",
@@ -26,7 +24,7 @@ public sealed partial record ActiveHost(string? Name, int? HostId, string Use)
     /// <summary>The name or host id by which a request is directed to the host.</summary>
     internal string Host => Name ?? $"{HostId}";
 
-    public static IReadOnlyList<ActiveHost> Of(VolumeReply volume) => volume.ActiveHosts ?? [.. volume.ActiveOn.Select(OfEarlierRelease)];
+    public static IReadOnlyList<ActiveHost> Of(VolumeReply volume) => volume.ActiveHosts ?? [];
 
     /// <param name="withHostId">A host without a name always shows its id.</param>
     public string Describe(bool withHostId)
@@ -38,19 +36,4 @@ public sealed partial record ActiveHost(string? Name, int? HostId, string Use)
         }
         return withHostId && HostId is not null ? $"{Name} (host id {HostId}){suffix}" : Name + suffix;
     }
-
-    /// <summary>A node before version 1.2.0 sends only the text.</summary>
-    static ActiveHost OfEarlierRelease(string text)
-    {
-        var (use, suffix) = suffixes.Last(one => text.EndsWith(one.Value, StringComparison.Ordinal));
-        var host = text[..^suffix.Length];
-        if (NumberedHost().Match(host) is not { Success: true, Groups: var parts })
-        {
-            return new(host, null, use);
-        }
-        return new(parts["name"].Success ? parts["name"].Value : null, int.Parse(parts["id"].Value), use);
-    }
-
-    [GeneratedRegex(@"\A(?:(?<name>.*) \(host id (?<id>[0-9]{1,4})\)|host id (?<id>[0-9]{1,4}))\z")]
-    private static partial Regex NumberedHost();
 }

@@ -68,7 +68,7 @@ public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = fa
 /// <param name="Live">The running guest has the disk.</param>
 public sealed record PlugDiskReply(string Domain, string Target, bool Live)
 {
-    /// <summary>The bus of the drive that has got a disk. Null from nodes before version 1.3.0, which ignore the requested bus.</summary>
+    /// <summary>The bus of the drive that has got a disk.</summary>
     public string? Bus { get; init; }
 
     /// <summary>What the user should know about the request's result.</summary>

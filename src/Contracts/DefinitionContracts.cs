@@ -57,9 +57,6 @@ public enum DefinitionAction
     /// <summary>The guest's QEMU has exited, and its disks are still attached.</summary>
     End,
 
-    /// <summary>Lists the guests that have one of the given disks.</summary>
-    Owners,
-
     /// <summary>Returns the guest's archive for a backup.</summary>
     Export,
 
@@ -201,7 +198,7 @@ public sealed record UsedDiskReply(string Target, bool ReadOnly, string? Volume)
 /// <param name="Writer">Another host that has the disk active for writing, if the request named a guest.</param>
 public sealed record DiskSourceReply(string Target, string Portable, string Local, string? Writer = null)
 {
-    /// <summary>The volume that a start would use. Version 1.1.0 omits it.</summary>
+    /// <summary>The volume that a start would use.</summary>
     public string? Volume { get; init; }
 }
 

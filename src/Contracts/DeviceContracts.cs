@@ -68,13 +68,13 @@ public sealed record VolumeLimit(Guid Volume, long Bytes);
 /// <param name="Stale">Why the host may still use extents that were moved; null when it does not.</param>
 public sealed record DeviceViewReply(string Domain, int HostId, ulong Generation, IReadOnlyList<SeenDevice> Devices, string? Stale = null)
 {
-    /// <summary>The result of <see cref="DeviceViewRequest.Shorten"/>. Version 1.1.0 ignores that field, and omits this one.</summary>
+    /// <summary>The result of <see cref="DeviceViewRequest.Shorten"/>.</summary>
     public bool? IsShortened { get; init; }
 }
 
 /// <param name="Bytes">The size of the LUN; 0 if the host does not see it.</param>
 public sealed record SeenDevice(string PvUuid, long Bytes, string Problem = "")
 {
-    /// <summary>The host has no usable path to the LUN, or cannot read it. Version 1.1.0 omits this field.</summary>
+    /// <summary>The host has no usable path to the LUN, or cannot read it.</summary>
     public bool? IsFailing { get; init; }
 }

@@ -83,7 +83,7 @@ public sealed record GuestProgress(
     string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null,
     IReadOnlyList<BackupExport>? Exports = null, string? Remark = null)
 {
-    /// <summary>Why the guest's file systems were not frozen. Null from nodes before version 1.3.0.</summary>
+    /// <summary>Why the guest's file systems were not frozen.</summary>
     public string? WhyNotFrozen { get; init; }
 
     /// <summary>The guest has an agent, but its file systems could not be frozen.</summary>

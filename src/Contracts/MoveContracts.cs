@@ -18,7 +18,6 @@ public record ArrivalRequest(string From, string Volume, string? Request = null,
 }
 
 /// <summary>Copies a template, or snapshots for a live move, under the same UUIDs. The source keeps them.</summary>
-/// <remarks>This request has its own route, because an earlier release would ignore a new field and move the volume.</remarks>
 public sealed record ReplicaRequest(string From, string Volume, string? Request = null, string? Token = null)
     : ArrivalRequest(From, Volume, Request, Token);
 

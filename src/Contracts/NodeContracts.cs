@@ -70,7 +70,7 @@ public sealed record StatusReply(
     /// <summary>Why no host could replace an SPM on another host, with the remedy; null if one could.</summary>
     public string? WhyNoSuccessor { get; init; }
 
-    /// <summary>The encryption of each block device of a domain on LUNs. Null from nodes up to version 1.3.0.</summary>
+    /// <summary>The encryption of each block device of a domain on LUNs.</summary>
     public IReadOnlyList<EncryptionReply>? Encryption { get; init; }
 
     /// <summary>The version of a shared domain, which rises when all its hosts are upgraded. Null from nodes of 1.4.0.</summary>
@@ -109,7 +109,7 @@ public sealed record WarningReply(string Level, string Text)
 {
     public const string Bad = "bad", Care = "care", Note = "note";
 
-    /// <summary>The code of its problem in a <c>HealthReply</c>. Null from nodes before version 1.3.0.</summary>
+    /// <summary>The code of its problem in a <c>HealthReply</c>.</summary>
     public string? Code { get; init; }
 
     /// <summary>The guest that the warning is about.</summary>
@@ -118,13 +118,13 @@ public sealed record WarningReply(string Level, string Text)
     /// <summary>The other host that the warning is about.</summary>
     public int? HostId { get; init; }
 
-    /// <summary>The UUIDs of the volumes that the warning is about. Null from nodes up to version 1.3.0.</summary>
+    /// <summary>The UUIDs of the volumes that the warning is about.</summary>
     public IReadOnlyList<string>? Volumes { get; init; }
 
     /// <summary>What has led to the warning, without its subject. Warnings with the same cause are reported as one problem.</summary>
     public string? Cause { get; init; }
 
-    /// <summary>Gives the warning this code unless it has one, and a list of volumes, by which it differs from earlier releases.</summary>
+    /// <summary>Fills in a missing code and a missing list of volumes.</summary>
     public WarningReply OrCode(string code) => this with { Code = Code ?? code, Volumes = Volumes ?? [] };
 }
 

@@ -33,7 +33,7 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>One of the two hosts is joining the pool, and the other does not accept its key yet.</summary>
     public bool IsHostJoining { get; init; }
 
-    /// <summary>The server does not know the route: it is an earlier release, or not a node.</summary>
+    /// <summary>The server does not know the route: it is not a gateway, or not even a node.</summary>
     public bool IsUnknownRoute { get; init; }
 
     public Refusal Because(string? reason) => new(Code, Message) { Reason = reason };

@@ -14,7 +14,7 @@ namespace OvirtSpm.Contracts;
 /// </param>
 /// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters. Only nodes up to 1.4.0 may omit it.</param>
 /// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>
-/// <param name="State"><c>active</c>, or <c>closed</c> to new disks; null from an earlier release.</param>
+/// <param name="State"><c>active</c>, or <c>closed</c> to new disks.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
 /// <param name="MaxDiskBytes">The largest virtual size of a disk.</param>
 /// <param name="Subclusters">New overlays have subclusters, so that a first write does not copy a whole cluster.</param>

@@ -22,10 +22,10 @@ public sealed record TaskReply(
     /// <summary>The name of the volume that the task creates. The volume itself gets it only at the end.</summary>
     public string? Name { get; init; }
 
-    /// <summary>When the task started, by its node's clock. Null if that is not known, and from nodes before version 1.2.0.</summary>
+    /// <summary>When the task started, by its node's clock. Null if that is not known.</summary>
     public DateTimeOffset? Started { get; init; }
 
-    /// <summary>When a running task last made progress, by its node's clock. Null from nodes before version 1.3.0.</summary>
+    /// <summary>When a running task last made progress, by its node's clock.</summary>
     public DateTimeOffset? Progressed { get; init; }
 
     /// <summary><c>backup</c> or <c>restore</c>, for a download or an upload that is part of one.</summary>

@@ -24,7 +24,7 @@ public sealed record UploadRequest(long SizeBytes, CreateVolumeRequest Volume);
 /// <param name="Transfer">The id of the transfer, which is also its task id.</param>
 /// <param name="State">The state of the transfer's task.</param>
 /// <param name="Missing">The first ranges of an upload that have not been received.</param>
-/// <param name="AcceptsRanges">Requests for the content accept <c>ranges</c>; null from an earlier release.</param>
+/// <param name="AcceptsRanges">Requests for the content accept <c>ranges</c>.</param>
 /// <param name="Version">Two downloads with the same version have the same content; null if the storage cannot prove that.</param>
 public sealed record TransferReply(
     string Transfer, string Kind, string Volume, string State, long SizeBytes, long ReceivedBytes, IReadOnlyList<RangeReply> Missing,

@@ -41,7 +41,7 @@ public sealed record VolumeReply(
 {
     /// <summary>
     /// The id of the disk or template that the volume belongs to. It is the image UUID, except for a disk that was created on another
-    /// disk's snapshot. Null for a volume that belongs to no disk, and from nodes before version 1.2.0.
+    /// disk's snapshot. Null for a volume that belongs to no disk.
     /// </summary>
     public string? Disk { get; init; }
 
@@ -51,11 +51,11 @@ public sealed record VolumeReply(
 
     /// <summary>
     /// What the volume is: <c>top</c>, <c>named-parent</c>, <c>snapshot</c>, <c>retired</c>, <c>template</c>, <c>guest-record</c> or
-    /// <c>unfinished</c>. Null from nodes before version 1.2.0.
+    /// <c>unfinished</c>.
     /// </summary>
     public string? Part { get; init; }
 
-    /// <summary>The hosts of <see cref="ActiveOn"/>, for programs. Null if there are none, and from nodes before version 1.2.0.</summary>
+    /// <summary>The hosts of <see cref="ActiveOn"/>, for programs. Null if there are none.</summary>
     public IReadOnlyList<ActiveHost>? ActiveHosts { get; init; }
 
     /// <summary>For a snapshot: the Unix time at which it was taken. Only the node's web UI reads it, so it is not sent.</summary>
@@ -188,7 +188,7 @@ public sealed record ExtendVolumeRequest(
 
 /// <summary>The result of an extend. A host can load the segments without reading the metadata (R12).</summary>
 /// <param name="Segments">All segments of the volume in order.</param>
-/// <param name="SpareBytes">What the pool can allocate below its warning level; it limits headroom. Null from an earlier release.</param>
+/// <param name="SpareBytes">What the pool can allocate below its warning level; it limits headroom.</param>
 public sealed record ExtendVolumeReply(
     string Volume, long AllocatedBytes, long MaximumBytes, ulong Epoch, uint Seqno, IReadOnlyList<SegmentReply> Segments,
     long? SpareBytes = null);
@@ -338,7 +338,7 @@ public sealed record DeleteVolumeReply(string Volume, long FreedBytes, uint Seqn
 /// use <paramref name="Disk"/>.</param>
 /// <param name="Chain">For a volume with a parent: every -blockdev option that opens the disk, the base first; the last one is the disk.</param>
 /// <param name="Disk">
-/// How a guest opens the disk, for any type of volume. Null for a container's file tree, and from an earlier release.
+/// How a guest opens the disk, for any type of volume. Null for a container's file tree.
 /// </param>
 /// <param name="Lxc">For a file tree: the lines to add to the LXC container's configuration.</param>
 public sealed record ActivateVolumeReply(

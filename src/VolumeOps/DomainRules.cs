@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.Domain;
 
 namespace OvirtSpm.VolumeOps;
@@ -33,28 +32,24 @@ static class DomainRules
         {
             throw Refusal.Unsupported("--subclusters applies only to a domain on LUNs or in a directory; local volumes are raw. Omit it.");
         }
-        if (IsGated(request))
+        if (request is { State: "closed" } or { Discard: true } or { MaxDiskBytes: > DomainLimits.DefaultDiskLimitBytes })
         {
             throw Refusal.Unsupported("--state and --max-disk-size apply only to a domain on LUNs or in a directory. Omit them.");
         }
     }
 
     /// <summary>Checks a request that changes the rules or enlarges a disk.</summary>
-    public static async Task BeforeAsync(IPoolRequest request, ImageWork work, IControlArea area, TimeProvider clock)
+    public static void Before(IPoolRequest request, ImageWork work)
     {
         switch (request)
         {
             case SpaceRequest asked:
                 Check(asked, isOnLun: true);
-                await (IsGated(asked) ? ReleaseGate.RequireAsync(area, "the rules were not changed", clock) : Task.CompletedTask);
                 if (asked.MaxDiskBytes is { } limit && work.Volumes.FirstOrDefault(one => one.Slot?.CapacityBytes > limit) is { } larger)
                 {
                     throw Refusal.Conflict($"the rules were not changed: volume {larger.Name} has a virtual size of "
                         + $"{SizeText.Format(larger.Slot!.CapacityBytes)}. Choose a higher limit, or move that disk to another domain.");
                 }
-                break;
-            case VolumeChange.Protect { On: true }:
-                await DiskProtection.RequireReleaseAsync(area);
                 break;
             case VolumeChange.Resize asked:
                 RefuseSize(work.Rules, asked.VirtualSizeBytes);
@@ -89,10 +84,6 @@ static class DomainRules
                 + "Use another domain, or reopen this one with 'spm domain set --state active'.") { Reason = "DOMAIN_CLOSED" };
         }
     }
-
-    /// <summary>R41: whether the request sets a rule that an SPM of an earlier release would ignore.</summary>
-    static bool IsGated(SpaceRequest request) =>
-        request is { State: "closed" } or { Discard: true } or { MaxDiskBytes: > DomainLimits.DefaultDiskLimitBytes };
 
     static void RefuseSize(SpaceTags rules, long bytes)
     {

@@ -37,7 +37,7 @@ sealed class RequestMemory(IRequestLog log)
         {
             return isStrict ? throw RequestDeduplicator.Malformed() : act();
         }
-        if (IsCompared(id, request, target))
+        if (IsCompared(id))
         {
             Bind(id, VolumeLevel, digests);
         }
@@ -87,7 +87,7 @@ sealed class RequestMemory(IRequestLog log)
         }
         if (DigestOf(id, DiskLevel) is null && FindDone(id, asked.Request) is not null)
         {
-            // The id was used on another route, or through an earlier release. The request to the SPM will show whether it is the same.
+            // The id was used on another route. The request to the SPM will show whether it is the same.
             return null;
         }
         Bind(id, DiskLevel, [asked.Digest]);
@@ -110,14 +110,9 @@ sealed class RequestMemory(IRequestLog log)
     /// <summary>A guest's task for a request has this operation number, so the SPM can record it without knowing the request id.</summary>
     static RequestId OperationKey(string text) => RequestId.OfOperation(RequestId.OperationOf(RequestId.UuidOf(text)));
 
-    bool IsCompared(RequestId id, IPoolRequest request, Guid target)
+    bool IsCompared(RequestId id)
     {
         var known = log.Find(id);
-        // A node of version 1.1.0 asks for the outcome of a deletion by repeating it for a random UUID.
-        if (known.Answer is not null && target == Guid.Empty && request is DeleteVolumeRequest asked && Guid.TryParse(asked.Volume, out _))
-        {
-            return false;
-        }
         // The caller of an interrupted request needs to learn that first, even if its names resolve differently by now.
         return known is not ({ IsOpen: true } or { Answer.Outcome: OperationOutcome.Undone }) || Deduplicator.IsRunning(id);
     }

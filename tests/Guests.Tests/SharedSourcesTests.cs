@@ -36,15 +36,6 @@ public sealed class SharedSourcesTests
         Assert.Equal(2, asked.Count);
     }
 
-    [Fact]
-    public async Task A_node_of_an_earlier_release_is_asked_for_each_guest()
-    {
-        var round = Round((_, step) => step.Definitions is null
-            ? Task.FromResult(new DefinitionStepReply(Disks: [new("vdb", step.Xml!, "")])) : throw Refusal.Invalid("an unknown field."));
-
-        Assert.Equal(Guests[7], await FindAsync(round, Guests[7]));
-    }
-
     static DefinitionStepReply ForAll(DefinitionStep step) =>
         new() { Sources = [.. step.Definitions!.Select((xml, index) => new GuestSourcesReply(index, [new("vdb", xml, "")]))] };
 

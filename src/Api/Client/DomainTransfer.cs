@@ -51,19 +51,11 @@ static class DomainTransfer
     }
 
     /// <summary>Grants the destination pool access to one volume, for long enough to move the largest disk.</summary>
-    /// <returns>No token if the source runs a release without tokens.</returns>
     static async Task<(string Name, string? Token)> GrantAsync(IStoragePool source, string volume)
     {
         var (name, secret) = ($"move-{Guid.NewGuid():N}"[..13], AccessToken.NewSecret());
-        try
-        {
-            var ends = DateTimeOffset.UtcNow + PoolRoutes.LongestMove;
-            var grant = await source.AskAsync(new AddGrantRequest(name, Mover, AccessToken.HashOf(secret), ends) { Volume = volume });
-            return (name, grant.Pin is { } pin ? new AccessToken(pin, grant.Number, secret).Reveal() : null);
-        }
-        catch (Refusal old) when (old.IsUnknownRoute)
-        {
-            return (name, null);
-        }
+        var ends = DateTimeOffset.UtcNow + PoolRoutes.LongestMove;
+        var grant = await source.AskAsync(new AddGrantRequest(name, Mover, AccessToken.HashOf(secret), ends) { Volume = volume });
+        return (name, grant.Pin is { } pin ? new AccessToken(pin, grant.Number, secret).Reveal() : null);
     }
 }

@@ -11,7 +11,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     /// <summary>Limits redirects: while the role moves, two hosts may briefly redirect to each other.</summary>
     const int MaxHops = 10;
 
-    /// <summary>Limits the wait for a host's key to a few seconds, because an earlier release never publishes one.</summary>
+    /// <summary>Limits the wait for a host's key to a few seconds, because a host behind a proxy never offers TLS.</summary>
     const int MaxKeyLookups = 5;
 
     /// <summary>How long requests skip the wait for a host that was found to have no key.</summary>

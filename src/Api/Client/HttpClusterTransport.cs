@@ -2,7 +2,7 @@ namespace OvirtSpm.Api.Client;
 
 /// <summary>Sends requests to the SPM over HTTP. Connections are reused, so an extend needs no handshake.</summary>
 /// <param name="members">The pool's hosts and their keys; null disables mutual TLS.</param>
-/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts behind a proxy.</param>
 /// <param name="self">This node's address. A peer whose advertised address leads back to this node is not contacted.</param>
 sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IMembers? members = null, bool isOpen = false) : IClusterTransport, IPeerNotices, IEventNotices, IAsyncDisposable
 {
@@ -26,7 +26,7 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
         }
         catch (Refusal refusal)
         {
-            // An error response means that no event was accepted: that node is not the SPM, or is an earlier release without an event log.
+            // An error response means that no event was accepted: that node is not the SPM.
             return refusal is { NeverSent: false, TransportError: not null } ? null : false;
         }
     }
@@ -42,10 +42,10 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
         {
             return (await At(url, isRequest: false).ReachSpmAsync()).Reached;
         }
-        catch (Refusal failed)
+        catch (Refusal)
         {
-            // A host that is too busy to answer proves nothing against the SPM. For an earlier release, the lost heartbeats decide.
-            return !failed.IsUnknownRoute;
+            // A host that is too busy to answer proves nothing against the SPM.
+            return true;
         }
     }
 

@@ -4,7 +4,7 @@ namespace OvirtSpm.Api.Client;
 
 /// <summary>Caches one client for each host address, so that connections are reused.</summary>
 /// <param name="members">The pool's hosts and their keys; null disables mutual TLS.</param>
-/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts behind a proxy.</param>
 sealed class MemberClients(TimeSpan timeout, IMembers? members, bool isOpen) : IAsyncDisposable
 {
     readonly ConcurrentDictionary<string, NodeClient> clients = [];

@@ -8,7 +8,7 @@ namespace OvirtSpm.Api.Client;
 /// <summary>Creates HTTP connections with mutual TLS to the pool's hosts.</summary>
 /// <remarks>
 /// Addresses keep the <c>http://</c> scheme of the host records. Whether a host uses TLS is also read from the storage, so an attacker on
-/// the network cannot force a downgrade. Earlier releases publish no key; they are contacted over plain HTTP only on the same machine, or
+/// the network cannot force a downgrade. A host behind a proxy has no TLS; it is contacted over plain HTTP only on the same machine, or
 /// if this node accepts plain HTTP itself.
 /// </remarks>
 static class MemberConnection
@@ -25,7 +25,7 @@ static class MemberConnection
 
     internal static string WhyNoKey(IMembers members, DnsEndPoint host) => members.IsRejoining(host.Host, host.Port)
         ? "that host is still joining the pool"
-        : "that host has no key on the LUN: it is still joining, or runs a build from before 1.0.0, which needs --insecure-listen";
+        : "that host offers no TLS: it is still joining, or is behind a proxy, which needs --insecure-listen";
 
     static bool IsExpectedHost(IMembers members, DnsEndPoint host, X509Certificate2? certificate)
     {

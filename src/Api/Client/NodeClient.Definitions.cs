@@ -3,18 +3,8 @@ namespace OvirtSpm.Api.Client;
 // The registered guests. Except for the list, any shared domain's node on the guest's host serves these requests.
 sealed partial class NodeClient
 {
-    /// <returns>An empty list from an earlier release.</returns>
-    public async Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync()
-    {
-        try
-        {
-            return await SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, "v1/definitions");
-        }
-        catch (Refusal older) when (older.IsUnknownRoute)
-        {
-            return [];
-        }
-    }
+    public Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() =>
+        SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, "v1/definitions");
 
     /// <summary>Stores a guest's definition, NVRAM and TPM state in the pool. The call is idempotent.</summary>
     /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>

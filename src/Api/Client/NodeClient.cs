@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text.Json;
+using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Api.Client;
 
@@ -11,6 +12,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 {
     readonly NodeCalls calls;
     string? purposeQuery;
+    bool isReleaseCompared;
 
     /// <param name="isForeign">
     /// The node belongs to another pool. Its redirects are not followed, because they could lead anywhere, including back to this host.
@@ -29,27 +31,35 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     /// <summary>Set for a user's commands, which retry after a failover; see <see cref="FailoverWait"/>.</summary>
     public bool WaitsForFailover { get; init; }
 
+    /// <summary>Set for a command from another machine, which calls <see cref="RequireReleaseAsync"/> before its first change.</summary>
+    public bool ComparesRelease { get; init; }
+
     /// <summary>The address uses unencrypted HTTP.</summary>
     public bool IsPlain => calls.Node.Scheme == Uri.UriSchemeHttp;
 
     /// <summary>Directs all further requests through this node to another host of the pool.</summary>
     /// <param name="host">The target's name or host id; null for the contacted node.</param>
-    /// <exception cref="Refusal">
-    /// The host does not exist, or this node is an earlier release that would execute the requests itself.
-    /// </exception>
+    /// <exception cref="Refusal">The host does not exist, or does not answer.</exception>
     public async Task<NodeClient> OnAsync(string? host)
     {
         if (host is not null)
         {
             calls.TargetHost(host);
-            var answering = await StatusAsync();
-            if (answering.Name != host && $"{answering.HostId}" != host)
-            {
-                throw Refusal.Unavailable($"{Address} responds for itself instead of forwarding to '{host}': it runs an older version. "
-                    + $"Contact '{host}' directly.");
-            }
+            await StatusAsync();
         }
         return this;
+    }
+
+    /// <summary>R41: refuses a pool with a running node that is too old for this program, and would ignore parts of a request.</summary>
+    public async Task RequireReleaseAsync()
+    {
+        if ((await HostsAsync()).FirstOrDefault(IsTooOld) is { } old)
+        {
+            throw Refusal.Unsupported($"nothing was changed, because '{old.Name}' runs {Builds.NameOf(old.Build)}, which is too old for "
+                + $"this program. Upgrade that pool to {Builds.Previous} first.");
+        }
+
+        static bool IsTooOld(HostReply host) => host is { State: "live", Kind: "node", Build: { } build } && Builds.PoolVersionOf(build) == 0;
     }
 
     /// <summary>Directs all further requests to the node of a guest's task. A node forwards the requests for other tasks itself.</summary>
@@ -368,15 +378,26 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     static string Transfer(string transfer) => "v1/transfers/" + Uri.EscapeDataString(transfer);
 
-    Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null, bool later = false, bool once = false) => AskAsync<T>(path, () =>
+    async Task<T> SendAsync<T>(HttpMethod method, string path, object? body = null, bool later = false, bool once = false)
     {
-        var request = new HttpRequestMessage(method, path) { Content = body is null ? null : JsonContent.Create(body, options: WireJson.Options) };
-        if (later)
+        if (ComparesRelease && method != HttpMethod.Get && !isReleaseCompared)
         {
-            request.Headers.Add("Prefer", "respond-async");
+            await RequireReleaseAsync();
+            isReleaseCompared = true;
         }
-        return request;
-    }, once);
+        return await AskAsync<T>(path, NewRequest, once);
+
+        HttpRequestMessage NewRequest()
+        {
+            var content = body is null ? null : JsonContent.Create(body, options: WireJson.Options);
+            var request = new HttpRequestMessage(method, path) { Content = content };
+            if (later)
+            {
+                request.Headers.Add("Prefer", "respond-async");
+            }
+            return request;
+        }
+    }
 
     Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, bool once = false) => calls.AskAsync(path, ask, async content =>
         JsonSerializer.Deserialize<T>(await content.ReadAsByteArrayAsync(), WireJson.Options) ?? throw Refusal.Unavailable(

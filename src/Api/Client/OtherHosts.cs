@@ -3,7 +3,7 @@ using OvirtSpm.Api.Health;
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Queries the other hosts for this node's health checks and web UI, authenticated with this host's key.</summary>
-/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts that have no key.</param>
+/// <param name="isOpen">This node accepts plain HTTP from any address, and uses it with hosts behind a proxy.</param>
 sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisposable
 {
     readonly MemberClients clients = new(HostAnswer.Timeout, members, isOpen);
@@ -12,8 +12,8 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
     {
         var client = clients.At(url);
         var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
-        var (guestTasks, diskTasks) = (IfKnownAsync(client.GuestTasksAsync()), IfKnownAsync(client.DiskTasksAsync()));
-        var (backups, runs) = (IfKnownAsync(client.BackupAgesAsync()), IfKnownAsync(client.BackupRunsAsync()));
+        var (guestTasks, diskTasks) = (client.GuestTasksAsync(), client.DiskTasksAsync());
+        var (backups, runs) = (client.BackupAgesAsync(), client.BackupRunsAsync());
         await Task.WhenAll(status, guests, guestTasks, diskTasks, backups, runs);
         var spmTasks = (await status).Role == HostReport.Leading ? await client.TasksAsync() : [];
         return new HostReport(await status, await guests, [.. spmTasks, .. await guestTasks, .. await diskTasks], await backups)
@@ -25,17 +25,4 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
     public Task<StatusReply> StatusAsync(string url) => clients.At(url).StatusAsync();
 
     public ValueTask DisposeAsync() => clients.DisposeAsync();
-
-    /// <returns>An empty list from a host whose release lacks the route.</returns>
-    static async Task<IReadOnlyList<T>> IfKnownAsync<T>(Task<IReadOnlyList<T>> asked)
-    {
-        try
-        {
-            return await asked;
-        }
-        catch (Refusal older) when (older.IsUnknownRoute)
-        {
-            return [];
-        }
-    }
 }

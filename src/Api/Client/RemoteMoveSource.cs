@@ -93,11 +93,6 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             {
                 return false;
             }
-            if (reply.Stays != stays)
-            {
-                throw Refusal.Unsupported(
-                    $"the SPM of the source domain, '{(await spm.StatusAsync()).Name}', runs an earlier release. Upgrade it.");
-            }
             using var ended = new CancellationTokenSource();
             var keeping = KeepAliveAsync(spm, id, ended.Token);
             try

@@ -24,9 +24,11 @@ static class TokenClient
             text.StartsWith(AccessToken.Kind + ".", StringComparison.Ordinal)
                 ? $"{source} is not a complete token: part of it is missing or was altered."
                 : $"{source} is not a token: {AccessToken.Kind}.… is expected, as printed by 'spm access add'.")).ToList();
+        var isRemote = !isForeign && !url.StartsWith($"{LocalSocket.Scheme}:", StringComparison.Ordinal)
+            && !NodeAddress.IsForOwnHostOnly(url);
         if (tokens.Count == 0 || !Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme == LocalSocket.Scheme)
         {
-            return new NodeClient(url, timeout, spm: spm, isForeign: isForeign) { WaitsForFailover = !isForeign };
+            return new NodeClient(url, timeout, spm: spm, isForeign: isForeign) { WaitsForFailover = !isForeign, ComparesRelease = isRemote };
         }
         // Addresses are usually written with http://, and the same port serves HTTPS. No node listens on port 80, so use the default API
         // port.
@@ -37,6 +39,9 @@ static class TokenClient
             // The token for a move is the source domain's own, which only its node knows.
             ServerName = DomainPath.ServerNameFor(isForeign ? address : null, TlsListener.PoolName),
         };
-        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isForeign) { WaitsForFailover = !isForeign };
+        return new NodeClient(DomainPath.NodeOf(there.Uri), timeout, connection, spm, isForeign)
+        {
+            WaitsForFailover = !isForeign, ComparesRelease = isRemote,
+        };
     }
 }

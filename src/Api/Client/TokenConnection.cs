@@ -77,7 +77,7 @@ sealed class TokenConnection : DelegatingHandler
         if (!response.IsSuccessStatusCode || await ReadAsync(response) is not { } named)
         {
             throw Refusal.Unavailable($"{node} does not identify its pool, so no token was sent. "
-                + "A node that has just started needs a few seconds; older versions do not accept tokens.");
+                + "A node that has just started needs a few seconds.");
         }
         var pin = AccessToken.PinOf(named);
         var fitting = tokens.FirstOrDefault(token => token.Pin == pin);

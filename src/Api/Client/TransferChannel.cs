@@ -15,7 +15,7 @@ sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply tra
     public Memory<byte> Buffers => memory?.Memory ?? default;
 
     /// <param name="shared">The caller must keep it until the channel has been disposed.</param>
-    /// <returns>False if the node is on another host, is of an earlier release, or cannot reach the volume.</returns>
+    /// <returns>False if the node is on another host or cannot reach the volume.</returns>
     public async Task<bool> TryOpenAsync(ISharedMemory? shared)
     {
         if (shared is null)

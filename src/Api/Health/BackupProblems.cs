@@ -144,12 +144,9 @@ static class BackupProblems
             + $"take the first backup with '{Rerun}', and run 'systemctl enable --now spm-backup.timer'";
     }
 
-    /// <summary>Releases before 1.3.0 record backups, but no runs.</summary>
-    static bool HasNightlyBackup(HostReport report) =>
-        report.BackupRuns is [] ? report.Backups is not [] : report.BackupRuns.Any(run => run.Selection == BackupRunReply.All);
+    static bool HasNightlyBackup(HostReport report) => report.BackupRuns.Any(run => run.Selection == BackupRunReply.All);
 
     /// <summary>The host's next run will cover a new guest.</summary>
     static bool WillBackUpAll(HostReport report, PoolState pool) =>
-        report.BackupRuns is [] ? report.Backups is not []
-            : report.BackupRuns.Any(run => run.Selection == BackupRunReply.All && IsRecent(run, pool));
+        report.BackupRuns.Any(run => run.Selection == BackupRunReply.All && IsRecent(run, pool));
 }

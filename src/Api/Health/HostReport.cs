@@ -8,14 +8,13 @@ sealed record HostReport(
     /// <summary>The role in which a node reports the pool's space and tasks.</summary>
     public const string Leading = "leading";
 
-    /// <summary>The last automatic backup runs; none from a node before version 1.3.0.</summary>
+    /// <summary>The last automatic backup runs.</summary>
     public IReadOnlyList<BackupRunReply> BackupRuns { get; init; } = [];
 
     /// <summary>The host is the SPM, or is still handing that role over.</summary>
     public bool Leads => IsLeading(Status);
 
-    /// <summary>The node's warnings, each with its code and its volumes, whichever release it runs.</summary>
-    public IReadOnlyList<WarningReply> Warnings => EarlierWarnings.Convert(Status);
+    public IReadOnlyList<WarningReply> Warnings => Status.Ranked ?? [];
 
     /// <inheritdoc cref="Leads"/>
     public static bool IsLeading(StatusReply status) => status.Role is Leading or "draining";

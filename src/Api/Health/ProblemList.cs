@@ -67,11 +67,11 @@ static class ProblemList
     /// <summary>This is only a note, because it extrapolates the last five minutes.</summary>
     static IEnumerable<ProblemReply> Forecast(PoolState pool)
     {
-        if (pool.Reports.Find(report => report.Leads)?.Status is not { Space: { Level: "ample", SecondsToFull: { } seconds } } spm)
+        if (pool.Reports.Find(report => report.Leads)?.Status is not { Space: { Level: "ample", SecondsToFull: { } seconds } })
         {
             yield break;
         }
-        if (!EarlierWarnings.HasVoidForecast(spm) && TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue)) is { TotalDays: < 7 } left)
+        if (TimeSpan.FromSeconds(Math.Min(seconds, int.MaxValue)) is { TotalDays: < 7 } left)
         {
             var text = $"the pool will be full in {Words.Duration(left)} at the rate of the last minutes";
             yield return new(ProblemCode.SpaceForecast, Severity.Note, text, text, "spm disk list");

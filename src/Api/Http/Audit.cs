@@ -19,7 +19,7 @@ sealed class Audit(Action<string> write, IPoolHistory? history, TimeProvider clo
     const int MaxDenialsPerSecond = 10;
 
     /// <summary>
-    /// Routes for notices between nodes. They are excluded for a local admin too, because earlier releases have no key.
+    /// Routes for notices between nodes. They are excluded for a local admin too, because a node behind a proxy connects without a key.
     /// </summary>
     static readonly string[] amongHosts = ["/v1/handover/notice", "/v1/events", "/v1/transfers/{transfer}/delegation"];
 

@@ -41,7 +41,7 @@ static class DefinitionRoutes
     static async Task<DefinitionStepReply> StepAsync(
         INodeService node, Func<IGuestDefinitions> guests, DefinitionStep step, HttpRequest http)
     {
-        if (step.Action is DefinitionAction.Find or DefinitionAction.Owners or DefinitionAction.CheckVacancy or DefinitionAction.Sources
+        if (step.Action is DefinitionAction.Find or DefinitionAction.CheckVacancy or DefinitionAction.Sources
             or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast
             or DefinitionAction.CheckStart or DefinitionAction.Holders or DefinitionAction.Renewing)
         {

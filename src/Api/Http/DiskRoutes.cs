@@ -32,9 +32,9 @@ static class DiskRoutes
         new(Post, $"{Disk}/move", Role.Admin, "disk move '{disk}' to '{to}'",
             (string disk, MoveDiskRequest request) => request with { Disk = disk }),
         new(Post, $"{Disk}/protection", Role.Operator, "disk protect '{disk}'",
-            (string disk, string? request) => new ProtectDiskRequest(On: true) { Disk = disk, Request = PoolRoute.IdOrNone(request) }),
+            (string disk, string? request) => new ProtectDiskRequest(On: true) { Disk = disk, Request = request }),
         new(Delete, $"{Disk}/protection", Role.Operator, "disk unprotect '{disk}'",
-            (string disk, string? request) => new ProtectDiskRequest(On: false) { Disk = disk, Request = PoolRoute.IdOrNone(request) }),
+            (string disk, string? request) => new ProtectDiskRequest(On: false) { Disk = disk, Request = request }),
         new(Delete, Disk, Role.Operator, "disk delete '{disk}'", (string disk, bool? wipe, bool? discard, string? request) =>
             new DeleteDiskRequest(wipe ?? false, discard ?? false) { Disk = disk, Request = request }),
         new(Post, "/drains/domain", Role.Admin, "domain drain to '{to}'", (DrainDomainRequest request) => request),

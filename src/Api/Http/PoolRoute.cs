@@ -1,5 +1,4 @@
 using System.Globalization;
-using OvirtSpm.Formats.Journal;
 
 namespace OvirtSpm.Api.Http;
 
@@ -18,9 +17,6 @@ sealed record PoolRoute(HttpMethod Method, string Path, Role Least, string? What
     public Type Request => Bind.Method.ReturnType;
 
     Func<object, object> Arguments { get; init; } = request => request;
-
-    /// <summary>For the routes on which version 1.1.0 ignored <c>request</c>, so that its clients may send any text there.</summary>
-    public static string? IdOrNone(string? request) => RequestId.TryParse(request, out _) ? request : null;
 
     /// <summary>Fills the parameters from the properties of another object instead of the request's.</summary>
     public PoolRoute Sending<T>(Func<T, object> arguments) => this with { Arguments = request => arguments((T)request) };

@@ -55,7 +55,7 @@ static class PoolRoutes
             new FetchTemplateRequest(template, request))
             .Sending<FetchTemplateRequest>(it => new { Template = it.Volume, it.Request }),
         new(Delete, "/templates/{template}", Role.Operator, "template forget '{template}'", (string template, string? request) =>
-            new ForgetTemplateRequest(template, PoolRoute.IdOrNone(request))),
+            new ForgetTemplateRequest(template, request)),
         // The derived request comes first, because a client takes the first route that fits.
         new(Post, "/replicas", Role.Operator, "volume copy '{volume}'",
             (ReplicaRequest request, HttpContext http) => Checked(request, http)),

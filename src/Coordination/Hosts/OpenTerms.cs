@@ -75,33 +75,24 @@ sealed class OpenTerms(Membership membership)
             : from host in table.Snapshot()
               where host.State != HostState.Free && !host.IsMarked
               select (host.Id, host.Generation, host.Name);
-        var others = unmarked.Where(host => host.Id != spm && host.Id != membership.Identity.HostId
-            && !(table.Find(host.Id) is { State: HostState.Dead } dead && dead.Generation == host.Generation)).ToList();
-        // Releases up to 1.2.0 write no mark. Their member record follows the join.
-        var members = others is [] ? [] : await new MemberRecordStore(ControlArea).ReadUpToAsync(Math.Min(others[^1].Id, SpmLayout.Hosts));
-        foreach (var (id, generation, leaseName) in others)
+        foreach (var (id, generation, leaseName) in unmarked)
         {
-            var member = id <= members.Length ? members[id - 1].Newest : null;
-            var isCurrent = member?.Generation >= generation;
-            if (!isCurrent || !member!.SparesDeposed)
+            var isDead = table.Find(id) is { State: HostState.Dead } dead && dead.Generation == generation;
+            if (id != spm && id != membership.Identity.HostId && !isDead)
             {
-                return $"{KnownHost.Label(id, membership.RecordOf(id, generation)?.Name)} {Describe(id, leaseName, isCurrent)}";
+                return $"{KnownHost.Label(id, membership.RecordOf(id, generation)?.Name)} {Describe(id, leaseName)}";
             }
         }
         return null;
     }
 
-    static string Describe(int id, string leaseName, bool hasMemberRecord)
+    static string Describe(int id, string leaseName)
     {
         if (!HostIdentity.IsLeaseName(leaseName))
         {
             return "is held by another program, such as sanlock";
         }
-        if (id is >= OfflineHostIds.First and <= OfflineHostIds.Last)
-        {
-            return "is an offline command";
-        }
-        return hasMemberRecord ? "runs an earlier release" : "is still joining, or runs a build from before 1.0.0";
+        return id is >= OfflineHostIds.First and <= OfflineHostIds.Last ? "is an offline command" : "is not held by a node of this pool";
     }
 
     async Task WriteAsync(PoolFence fence, TermRecord record)

@@ -45,9 +45,6 @@ public sealed class ActivationTable
     public ActivationTable Without(IEnumerable<FencedBoot> fenced) => new(
         fenced.Aggregate(_hosts, (hosts, boot) => hosts.SetItem(boot.Host - 1, hosts[boot.Host - 1].Without(boot.Boot))), _sectors);
 
-    /// <summary>Whether no host has written its map between the two reads. Each write raises its sector's sequence number.</summary>
-    public bool HasSameSectors(ActivationTable other) => _sectors.Zip(other._sectors).All(host => host.First.SequenceEqual(host.Second));
-
     private HostActivations[] Busy => field ??= [.. _hosts.Where(host => !host.IsIdle)];
 
     public HostActivations Of(int host) => _hosts[host - 1];

@@ -16,7 +16,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// 136 u16 messaging port   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. ignored, so that the record can grow
 /// </code>
-/// R28 applies as for host records.
+/// R28 applies as for host records. Only version 1.4.0 reads the flags from 4 upward, so every node sets them.
 /// </remarks>
 /// <param name="Host">The host id, 1 to 250.</param>
 /// <param name="IsClosed">The membership is revoked: other hosts reject this key.</param>
@@ -39,9 +39,6 @@ public sealed record MemberRecord(
 
     /// <summary>R45: the host can map a volume that grows beyond its nominal size.</summary>
     public bool MapsOversized { get; init; }
-
-    /// <summary>G7: the host renews a volume's write stamp. The same release introduced both capabilities, so they share a flag.</summary>
-    public bool StampsWrites => MapsOversized;
 
     private const uint OversizedFlag = 64;
 

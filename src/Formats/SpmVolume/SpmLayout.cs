@@ -11,8 +11,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   2 MiB      host records, second copies        host h in sector h − 1
 ///   3 MiB      the term sector                    zeros until a pool uses quick takeover
 ///   4 MiB      activation maps                    512-byte sectors: host h in sectors 2(h − 1), 2(h − 1) + 1; 4096: in sector h − 1
-///   8 MiB      the last slot changes, one sector  earlier releases ignore it
-///   9 MiB      the last changes of guests         host h in sector h − 1; earlier releases ignore it
+///   8 MiB      the last slot changes, one sector
+///   9 MiB      the last changes of guests         host h in sector h − 1
 ///   16 MiB     journal, 96 MiB
 ///   112 MiB    member records, first copies       host h in sector h − 1
 ///   113 MiB    member records, second copies      host h in sector h − 1
@@ -21,7 +21,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   116 MiB    the pool's CA, one sector          second copy at 117 MiB
 ///   118 MiB    commit decisions, first copies     host h in sector h − 1
 ///   119 MiB    commit decisions, second copies    host h in sector h − 1
-///   120 MiB    the event log, 8 MiB               see <see cref="EventRing"/>; earlier releases ignore it
+///   120 MiB    the event log, 8 MiB               see <see cref="EventRing"/>
 /// </code>
 /// The offsets from 112 MiB on are fixed and not listed in the superblock, since every release creates that space zeroed. The two copies of
 /// a record are 1 MiB apart: a 512e disk rewrites seven neighbors with each sector, and a power failure during that write must not destroy

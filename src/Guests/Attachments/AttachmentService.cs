@@ -336,8 +336,6 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
                 : Taken(AttachRequest.InUse, refused switch
             {
                 { TransportError: { } silence } => $"its node does not respond ({silence}). Start it, and try again.",
-                { Code: RefusalCode.Invalid } or { IsUnknownRoute: true } =>
-                    "it runs an earlier release. Upgrade it, or deactivate the disk there.",
                 _ => refused.Message,
             });
         }

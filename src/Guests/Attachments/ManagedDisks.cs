@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Attachments;
 
@@ -19,7 +18,6 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly AttachedSizes sizes = new(disks);
     readonly LowerLayerWrites lowerLayers = new(disks.Host, disks.HasTask);
     readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
-    volatile bool hasCurrentIds;
 
     public IEnumerable<WarningReply> Warnings =>
     [
@@ -133,10 +131,6 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 hasRepairedLinks = true;
                 Start("links", "the paths of disks cannot be updated", disks.RepairLinksAsync);
             }
-            if (!hasCurrentIds)
-            {
-                Start("ids", "the ids of attached disks cannot be checked", ReplaceFormerIdsAsync);
-            }
             foreach (var one in disks.List.All.Where(one => !host.Volumes.IsPostponed(one.Volume)))
             {
                 if (one.IsLeaving)
@@ -207,16 +201,6 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 await Pause.ForAsync(Retry, host.Clock, host.Ending);
             }
             turn.SetResult();
-        }
-    }
-
-    async Task ReplaceFormerIdsAsync()
-    {
-        hasCurrentIds = await FormerDiskIds.ReplaceAsync(disks);
-        host.Upgrades.Report(Upgrade.DiskIds, isPending: !hasCurrentIds);
-        if (!hasCurrentIds)
-        {
-            await Pause.ForAsync(Retry, host.Clock, host.Ending);
         }
     }
 

@@ -136,17 +136,8 @@ sealed class DefinitionStore(AttachmentService disks)
     public Task<RegisteredGuest> ChangeAsync(RegisteredGuest guest, Func<RegisteredGuest, GuestRecord?> change) =>
         ChangeAsync(guest, now => Task.FromResult(change(now)));
 
-    /// <summary>R41: an earlier release would ignore H6 to H9.</summary>
-    public Task RequireSupportAsync(string name) => ReleaseGate.RequireAsync(
-        host.Membership.ControlArea, $"guest '{name}' was not registered", host.Clock, member => member.KeepsGuests);
-
-    /// <summary>R41: an earlier release would complete the supposed move, and so let the guest start on half of its backup.</summary>
-    public Task RequireRollbackSupportAsync(string name) => ReleaseGate.RequireAsync(
-        host.Membership.ControlArea, $"guest '{name}' was not restored in place", host.Clock, member => member.KnowsRollbacks);
-
     public async Task<RegisteredGuest> CreateAsync(DomainXml guest)
     {
-        await RequireSupportAsync(guest.Name);
         await host.AwaitSpmAsync();
         await host.Spm().AskAsync(new GuestVolumeRequest(Guid.NewGuid(), guest.Uuid, guest.Name));
         return await FindAsync($"{guest.Uuid}") ?? throw Refusal.Conflict($"guest '{guest.Name}' was unregistered in the meantime.");

@@ -89,11 +89,11 @@ sealed class DefinitionUpkeep(
         // A guest that is being registered has its volume before its record, so a missing record counts only in a second round.
         var missingBefore = missing;
         missing = [.. guests.Where(guest => guest.Record is null).Select(guest => guest.Volume.Uuid)];
-        var (areComplete, own) = (true, DiskMap.Of(all));
+        var own = DiskMap.Of(all);
         var due = guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)).ToList();
         var spread = due.Where(guest => NeedsOtherDomains(guest, own)).ToList();
         var round = sources.ForRound(spread.Select(guest => guest.Definition));
-        var formerRecords = new FormerRecords(host, store, round);
+        var formerRecords = host.Upgrades.IsDone(Upgrade.Records) || !host.Membership.IsValid ? null : new FormerRecords(store, round);
         // Each guest takes its turn once its own domains have answered, so a domain that hangs delays no other guest.
         var turns = due.ExceptBy(spread.Select(guest => guest.Volume.Uuid), guest => guest.Volume.Uuid).Select(Task.FromResult)
             .Concat(spread.Select(guest => AwaitDomainsAsync(guest, all, round)));
@@ -103,18 +103,26 @@ sealed class DefinitionUpkeep(
             await PublishAsync(guest, all, round);
             CheckForClash(guest);
             // Without its disks, it is unknown whether the record lacks anything.
-            var isPublished = !problems.ContainsKey((guest.Volume.Uuid, Publishing));
-            await TryAsync(guest, Completing, async () => areComplete &= !isPublished || await formerRecords.CompleteAsync(guest, all));
+            if (formerRecords is not null && !problems.ContainsKey((guest.Volume.Uuid, Publishing)))
+            {
+                await TryAsync(guest, Completing, () => formerRecords.CompleteAsync(guest, all));
+            }
             await TryCorrectErrorPolicyAsync(guest);
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
-        host.Upgrades.Report(Upgrade.Records, isPending: !areComplete);
+        if (formerRecords is not null && guests.TrueForAll(IsExamined))
+        {
+            host.Upgrades.Complete(Upgrade.Records);
+        }
         await doubles.RecheckAsync(own);
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);
         }
     }
+
+    bool IsExamined(RegisteredGuest guest) => guest.Record is { IsMoving: false }
+        && !problems.ContainsKey((guest.Volume.Uuid, Publishing)) && !problems.ContainsKey((guest.Volume.Uuid, Completing));
 
     Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all, DiskSources from) => TryAsync(guest, Publishing, async () =>
     {

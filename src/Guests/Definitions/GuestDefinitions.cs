@@ -93,13 +93,9 @@ sealed class GuestDefinitions : IGuestDefinitions
     public async Task<bool> CheckStartAsync(Guid guest, bool isAutostart)
     {
         var isRestart = RestartNote.Read(folder, guest) is not null;
-        try
+        if (isRestart || isAutostart)
         {
-            await (isRestart || isAutostart ? Steps.CheckStartAsync(guest) : Task.CompletedTask);
-        }
-        catch (Refusal unknown) when (!isRestart && unknown.Code == RefusalCode.Invalid)
-        {
-            // During an upgrade, the node that has the record may not know this step yet.
+            await Steps.CheckStartAsync(guest);
         }
         return isRestart;
     }
@@ -193,8 +189,6 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return new(Disks: await sources.OwnAsync(XmlOf(step), withWriters: step.Guest.Length > 0));
             case DefinitionAction.Use:
                 return new(Use: Guid.TryParse(step.Guest, out var uuid) ? sources.OwnUse(uuid) : null);
-            case DefinitionAction.Owners:
-                return new(Names: await inventory.OwnersAsync(step.Names ?? []));
             case DefinitionAction.Users:
                 return new() { Users = await inventory.UsersAsync() };
             case DefinitionAction.Records:

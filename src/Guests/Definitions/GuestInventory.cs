@@ -32,15 +32,6 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
     /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>
     public async Task<List<GuestUserReply>> UsersAsync() => await UsersAsync(await host.Volumes.ReadAsync());
 
-    /// <summary>The UUIDs of the guests that use one of the images. Commands of earlier releases ask for them.</summary>
-    public async Task<List<string>> OwnersAsync(IReadOnlyList<string> images)
-    {
-        var all = await host.Volumes.ReadAsync();
-        var volumes = all.Where(volume => images.Contains($"{volume.Slot?.Image}")).Select(volume => volume.Name).ToHashSet();
-        var users = await UsersAsync(all);
-        return [.. users.Where(user => user.Disks.Any(disk => volumes.Contains(disk.Volume ?? ""))).Select(user => $"{user.Uuid}")];
-    }
-
     /// <summary>This domain's records, without their firmware state.</summary>
     public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
     {
@@ -98,7 +89,7 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         ];
     }
 
-    /// <summary>The published files stand in for a domain that hangs, or whose node runs an earlier release.</summary>
+    /// <summary>The published files stand in for a domain that hangs.</summary>
     async Task<List<StoredGuestReply>> OtherRecordsAsync()
     {
         var (replies, hasSilence) = await others.AskAllAsync(node => node.RecordsAsync(), RecordsTimeout);

@@ -9,7 +9,6 @@ sealed class GuestRestoration(
     public async Task RequireVacancyAsync(DomainXml guest)
     {
         PortabilityCheck.RequireName(guest.Name);
-        await store.RequireSupportAsync(guest.Name);
         var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
         foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
         {
@@ -50,7 +49,7 @@ sealed class GuestRestoration(
             now => now.Record is { IsMoving: false } ? null : record with { IsMoving = false });
     }
 
-    /// <summary>Blocks the starts of a stopped guest, also on hosts of earlier releases, so that its disks can be replaced.</summary>
+    /// <summary>Blocks the starts of a stopped guest, so that its disks can be replaced.</summary>
     public async Task<RegisteredGuest> BeginRollbackAsync(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
     {
         var portable = DefinitionOf(guest, archive, new GuestNotes());
@@ -62,10 +61,6 @@ sealed class GuestRestoration(
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is saved on this host. Start it and shut it down, or discard its memory with "
                 + $"{Advice.DiscardSavedMemory(guest.Name)}.");
-        }
-        if (guest.Record is not { IsRollingBack: true })
-        {
-            await store.RequireRollbackSupportAsync(guest.Name);
         }
         // A damaged record is replaced like any other.
         var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);

@@ -15,7 +15,7 @@ sealed class GuestRuns(
     static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     readonly LiveHost host = disks.Host;
-    readonly FormerRecords formerRecords = new(disks.Host, store, sources);
+    readonly FormerRecords formerRecords = new(store, sources);
 
     /// <summary>When each running guest's files were last read.</summary>
     readonly ConcurrentDictionary<Guid, long> reads = [];

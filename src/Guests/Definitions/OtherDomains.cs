@@ -53,7 +53,7 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
             {
                 return;
             }
-            failure ??= refused is { IsUnknownRoute: true } or { Code: RefusalCode.Unsupported } ? null : refused;
+            failure ??= refused is { Code: RefusalCode.Unsupported } ? null : refused;
         }
         if (failure is not null)
         {
@@ -86,15 +86,8 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
 
     async Task<Dictionary<int, GuestSourcesReply>> AskForAllAsync(string url, IReadOnlyList<string> definitions)
     {
-        try
-        {
-            return (await Queries(url, QueryTimeout).SourcesOfEachAsync(definitions)).ToDictionary(guest => guest.Index);
-        }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.Invalid)
-        {
-            // During an upgrade, that node may still run a release that is asked for each guest.
-            return [];
-        }
+        var sources = await Queries(url, QueryTimeout).SourcesOfEachAsync(definitions);
+        return sources.ToDictionary(guest => guest.Index);
     }
 
     DefinitionSteps Queries(string url, TimeSpan timeout) => new(step => Query(url, step, timeout));

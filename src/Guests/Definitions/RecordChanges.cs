@@ -38,7 +38,7 @@ sealed class RecordChanges(Membership membership)
         return keys;
     }
 
-    /// <returns>The announcements by host id. Null if a node makes none, because it is starting or is of an earlier release.</returns>
+    /// <returns>The announcements by host id. Null if a node makes none, because it is starting.</returns>
     public async Task<Dictionary<int, SlotChanges>?> ReadAsync()
     {
         var records = (await new HostRecordStore(Area).ReadAllAsync()).Select(pair => pair.Newest).OfType<HostRecord>().ToList();

@@ -49,7 +49,7 @@ sealed class LibvirtGuests : ILibvirtGuests
 
     public ErrorPolicyUpkeep ErrorPolicies { get; }
 
-    public PendingUpgrades Upgrades => disks.Host.Upgrades;
+    public UpgradeProgress Upgrades => disks.Host.Upgrades;
 
     public async Task<LibvirtReply> HookAsync(LibvirtHookRequest request)
     {

@@ -36,7 +36,7 @@ sealed record LiveHost(
         set;
     }
 
-    public PendingUpgrades Upgrades { get; } = new();
+    public required UpgradeProgress Upgrades { get; init; }
 
     public required PoolHooks Hooks { get; init; }
 
@@ -126,24 +126,6 @@ sealed record LiveHost(
         var isSure = !all.Any(volume => volume.Has(VolumeProblemKind.UnreadableSlot));
         await decisions.ChangeAsync(Id, generation, known => known.Where(one => !isSure || open.Contains(one) || isRunning(one)),
             mayBeLost: isSure && open.Count == 0);
-    }
-
-    /// <summary>Fails if a live host has not announced support for marks, because it could activate a marked volume.</summary>
-    public async Task RefuseOlderHostsAsync()
-    {
-        foreach (var host in (await Node().HostsAsync()).Where(host => host is { State: "live", Url.Length: > 0 } && host.HostId != Id))
-        {
-            for (var polls = 0; !await decisions.IsWrittenAsync(host.HostId, host.Generation); polls++)
-            {
-                // A host that has just joined announces its support shortly.
-                await PauseAsync(RetryDelay);
-                if (polls == 10)
-                {
-                    throw Refusal.Conflict($"host '{host.Name}' is still starting, or runs a version that does not support operations on "
-                        + "running guests. Try again, upgrade it, or stop its node; nothing was changed.");
-                }
-            }
-        }
     }
 
     /// <summary>G3: QEMU drains a disk's writes before it switches chains, and is unresponsive until they complete.</summary>

@@ -34,15 +34,10 @@ sealed class MoveArrivals(LiveHost host)
             throw Refusal.Invalid("'task' is not a task id of this host.");
         }
         await host.AwaitSwitchableAsync([]);
-        await host.RefuseOlderHostsAsync();
         await host.AskSpmAsync(Adopt(asked.Task, asked.Volume.Volume), asked.Volume);
         Adopt(asked.Task, asked.Volume.Volume).PolledAt = host.Clock.GetTimestamp();
         var all = await host.Volumes.ReadAsync();
         var chain = SnapshotList.ChainOf(VolumeLookup.Find($"{asked.Volume.Volume}", all), all);
-        if (chain[0].Parent != asked.Volume.Parent.GetValueOrDefault())
-        {
-            throw Refusal.Conflict("the SPM of the target domain runs an earlier release, which cannot receive snapshots. Upgrade it.");
-        }
         await SerializedAsync(() => OpenAsync(chain, asked.IsManaged ? DataRoute.Managed : DataRoute.Default));
         var layers = chain.Select(host.Volumes.Present).Select(layer => asked.IsManaged ? host.Links.Expose(layer) : layer)
             .Select(layer => new PeerLayer(layer.Path, layer.IsDevice, layer.IsFile)).ToList();

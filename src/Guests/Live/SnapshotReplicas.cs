@@ -36,9 +36,9 @@ sealed class SnapshotReplicas(LiveHost host, GuestTask task, NodeClient other)
         {
             // The task reports its own cancellation.
         }
-        catch (Refusal old) when (old.IsUnknownRoute || old.Code == RefusalCode.Unsupported)
+        catch (Refusal refused) when (refused.Code == RefusalCode.Unsupported)
         {
-            throw Refusal.Conflict(old.IsUnknownRoute ? "a node of the target domain runs an earlier release." : old.Message);
+            throw Refusal.Conflict(refused.Message);
         }
     }
 

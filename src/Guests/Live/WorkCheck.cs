@@ -73,7 +73,6 @@ sealed class WorkCheck(LiveHost host)
             throw Refusal.Conflict($"guest '{guest.Name}' is being migrated. Wait for the migration to complete.");
         }
         await host.AwaitSwitchableAsync([.. disks.Select(disk => disk.Top.Uuid)]);
-        await host.RefuseOlderHostsAsync();
         return disks;
     }
 }

@@ -61,9 +61,6 @@ static class RegisteredSource
         source.SetAttributeValue("alias", AliasInXml(alias));
     }
 
-    /// <summary>Marks a disk that only its alias identifies, as 1.1.0 does, so that it is found once it has a label.</summary>
-    public static void MarkAsBranch(DomainDisk disk) => disk.Element.Element("source")!.SetAttributeValue("branch", "yes");
-
     public static void RemoveAlias(DomainDisk disk) => disk.Element.Elements("source").Attributes("alias").Remove();
 
     /// <summary>An element that finds the disk with this id in whichever image it is. The id is also its target.</summary>

@@ -28,7 +28,7 @@ sealed class GuestRestarts
         Target = new RestartTarget(disks, store, sources, runs, HeldDisks, room, folder, start);
         var survey = new RestartSurvey(host, store, Silence, others, machine, Target);
         loop = new RestartLoop(host, Silence, survey);
-        readiness = new ReadinessWatch(host, store, survey, room);
+        readiness = new ReadinessWatch(host, survey, room);
         stale = new StaleGuests(host, store, runs, HeldDisks);
     }
 

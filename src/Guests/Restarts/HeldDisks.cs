@@ -77,11 +77,6 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     {
         try
         {
-            if (order.OnlyIfOff && host.Leader() is LeaderRoute.There there)
-            {
-                // H22: this fails for an SPM of an earlier release, which would ignore the restriction.
-                await host.PeerAt(there.Url).RestartRoomAsync();
-            }
             await host.Spm().AskAsync(new FenceHostRequest { Host = order.Host, OnlyIfOff = order.OnlyIfOff });
             return null;
         }

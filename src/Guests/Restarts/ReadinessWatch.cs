@@ -4,26 +4,18 @@ using OvirtSpm.Guests.Live;
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Warns beforehand if marked guests could not be restarted.</summary>
-sealed class ReadinessWatch(LiveHost host, DefinitionStore store, RestartSurvey survey, HostRoom room)
+sealed class ReadinessWatch(LiveHost host, RestartSurvey survey, HostRoom room)
 {
     /// <summary>A node that restarts is away for less than this, and causes no warning.</summary>
     static readonly TimeSpan Absence = TimeSpan.FromMinutes(5);
 
     Dictionary<int, long> absentSince = [];
 
-    /// <summary>The URL of the last SPM that was found to restart guests.</summary>
-    string? capableSpm;
-
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
     public async Task StepAsync()
     {
-        var ofPool = host.Leader() switch
-        {
-            LeaderRoute.Here => await CheckPoolAsync(),
-            LeaderRoute.There there => await CheckSpmAsync(there.Url),
-            _ => [],
-        };
+        var ofPool = host.Leader() is LeaderRoute.Here ? await CheckPoolAsync() : [];
         string[] ofHost = room.Rival is { } rival
             ? [$"\"restartGuests\" has no effect on '{host.Membership.Identity.Name}', because {rival}. Remove that setting"] : [];
         var warning = new WarningReply(WarningReply.Care, "") { Code = ProblemCode.RestartUnready };
@@ -44,23 +36,5 @@ sealed class ReadinessWatch(LiveHost host, DefinitionStore store, RestartSurvey 
             absentSince.TryGetValue(member.Id, out var since) && host.Clock.GetElapsedTime(since) < Absence
                 ? member with { Presence = Presence.Renewing, Room = new(long.MaxValue) } : member;
         return [.. RestartReadiness.Of(site with { Hosts = [.. site.Hosts.Select(Presumed)] })];
-    }
-
-    async Task<IReadOnlyList<string>> CheckSpmAsync(string url)
-    {
-        if (url == capableSpm || !store.Seen.Any(guest => RestartMark.IsIn(guest.Record)))
-        {
-            return [];
-        }
-        try
-        {
-            await host.PeerAt(url).RestartRoomAsync();
-            capableSpm = url;
-            return [];
-        }
-        catch (Refusal earlier) when (earlier.IsUnknownRoute)
-        {
-            return ["the SPM runs a release that restarts no guests. Upgrade it, or move the role with 'spm host handover'"];
-        }
     }
 }

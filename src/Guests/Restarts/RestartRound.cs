@@ -81,10 +81,6 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         {
             return await nodeOf(member).RestartAsync($"{run.Guest}", request);
         }
-        catch (Refusal earlier) when (earlier.IsUnknownRoute)
-        {
-            return new(RestartOutcome.Declined, "its release restarts no guests");
-        }
         catch (Exception failed) when (Defects.IsExpected(failed))
         {
             DiagnosticLog.Tasks.Debug($"'{member.Name}' has not answered the restart of guest '{run.Name}': {failed.Message}");

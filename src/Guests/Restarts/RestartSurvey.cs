@@ -88,10 +88,6 @@ sealed class RestartSurvey(
         {
             return member with { Room = await NodeOf(member).RestartRoomAsync().WaitAsync(QueryTimeout, host.Clock) };
         }
-        catch (Refusal earlier) when (earlier.IsUnknownRoute)
-        {
-            return member with { Room = new(0, "its release restarts no guests") };
-        }
         catch (Exception silent) when (Defects.IsExpected(silent))
         {
             return member;

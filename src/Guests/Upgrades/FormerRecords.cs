@@ -1,30 +1,19 @@
 using System.Xml.Linq;
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Upgrades;
 
 /// <summary>Adds what a record of 1.1.0 lacks: the id of a disk that it names by alias or top volume, and a snapshot's time.</summary>
-sealed class FormerRecords(LiveHost host, DefinitionStore store, DiskSources sources)
+sealed class FormerRecords(DefinitionStore store, DiskSources sources)
 {
     /// <summary>The guest is the same afterwards, so its revision stays.</summary>
-    /// <returns>False if the record has to wait for the upgrade of other hosts.</returns>
-    public async Task<bool> CompleteAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo> all)
+    public async Task CompleteAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo> all)
     {
-        if (guest.Record is not { IsMoving: false } || await TryAddIdsAsync(guest.Definition, all) is not { } completed)
-        {
-            return true;
-        }
-        // R41: an SPM of 1.1.0 can pass a disk's id on to its branch. The support for rollbacks marks a later release.
-        var mayHaveIds = await ReleaseGate.IsOpenAsync(host.Membership.ControlArea, member => member.KnowsRollbacks);
-        var xml = mayHaveIds ? completed : await TryMarkBranchesAsync(guest.Definition, completed, all);
-        if (xml is not null && host.Membership.IsValid)
+        if (guest.Record is { IsMoving: false } && await TryAddIdsAsync(guest.Definition, all) is { } xml)
         {
             await store.ChangeAsync(guest, now => now.Valid.Xml == guest.Valid.Xml ? now.Valid with { Xml = $"{xml.Root}" } : null);
         }
-        return mayHaveIds;
     }
 
     /// <summary>The ids of a record's writable disks. Only a record that is still incomplete costs a lookup.</summary>
@@ -71,29 +60,6 @@ sealed class FormerRecords(LiveHost host, DefinitionStore store, DiskSources sou
         var current = ImageReference.Of(source);
         var namesTopVolume = $"{recorded.Id}" == source.Volume && recorded.Id != current.Id;
         return recorded.IsBranchWithoutId || current.HasLabel || namesTopVolume;
-    }
-
-    /// <inheritdoc cref="RegisteredSource.MarkAsBranch"/>
-    /// <param name="completed">The same definition with the disks' ids.</param>
-    /// <returns>Null if no disk needs the mark.</returns>
-    async Task<DomainXml?> TryMarkBranchesAsync(DomainXml recorded, DomainXml completed, IReadOnlyList<VolumeInfo> all)
-    {
-        List<string> targets = [];
-        foreach (var (before, after) in recorded.Disks.Zip(completed.Disks))
-        {
-            if (ImageReference.Of(before) is { IsBranchWithoutId: false } disk && disk.Id != ImageReference.Of(after)?.Id)
-            {
-                targets.Add(disk.Target);
-            }
-        }
-        if (targets is [])
-        {
-            return null;
-        }
-        // A reader's element can name a volume instead of an image, and would no longer be found with the mark.
-        var found = await sources.ResolveAsync(Edit(recorded, targets, RegisteredSource.MarkAsBranch), all);
-        var marked = targets.FindAll(found.ContainsKey);
-        return marked is [] ? null : Edit(recorded, marked, RegisteredSource.MarkAsBranch);
     }
 
     static DomainXml Edit(DomainXml recorded, List<string> targets, Action<DomainDisk> change) =>

@@ -8,12 +8,12 @@ sealed class FormerSaves(LiveHost host, DomainDisks poolDisks, SavedGuests saved
 {
     public async Task ConvertAllAsync()
     {
-        var former = saved.Runs.Domains().Where(domain => NeedsConversion(saved.Runs.Read(domain))).ToList();
-        if (former is [])
+        if (host.Upgrades.IsDone(Upgrade.Saves))
         {
             return;
         }
-        var all = await host.Volumes.ReadAsync();
+        var former = saved.Runs.Domains().Where(domain => NeedsConversion(saved.Runs.Read(domain))).ToList();
+        var all = former is [] ? [] : await host.Volumes.ReadAsync();
         var saves = new Lazy<List<DomainXml>>(() => host.Libvirt.CanReadFiles ? LibvirtFiles.Saved(host.Libvirt.Root) : []);
         foreach (var domain in former)
         {
@@ -23,10 +23,15 @@ sealed class FormerSaves(LiveHost host, DomainDisks poolDisks, SavedGuests saved
             }
             catch (Exception failed) when (Defects.IsExpected(failed))
             {
-                host.Upgrades.Report(Upgrade.Saves, isPending: true);
+                host.Upgrades.Fail(Upgrade.Saves);
                 var file = saved.Runs.PathOf(domain);
                 host.Log.Warn($"{file} keeps the format of version 1.1.0 until the node starts again: {failed.Message}");
             }
+        }
+        // An entry stays unconverted while its disk is missing, and so does that of a run that has not ended.
+        if (saved.Runs.Domains().All(domain => saved.Runs.Read(domain)?.Earlier is null))
+        {
+            host.Upgrades.Complete(Upgrade.Saves);
         }
     }
 

@@ -9,26 +9,18 @@ namespace OvirtSpm.Guests.Upgrades;
 /// <summary>Corrects the disk sources that version 1.1.0 wrote into libvirt's definitions.</summary>
 /// <remarks>
 /// That version named a disk that had a branch by its top volume, which the next revert or merge deletes, and wrote no
-/// <see cref="SourceLabel"/>. A migration can bring such a definition at any time.
+/// <see cref="SourceLabel"/>.
 /// </remarks>
 sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements elements, GuestDefinitions registered)
 {
-    DateTime examined;
-
-    /// <summary>Does nothing unless a definition has changed since the last call that succeeded.</summary>
     public async Task ReplaceAsync(DomainScan definitions)
     {
-        var modified = definitions.Modified;
-        if (modified == examined)
+        if (host.Upgrades.IsDone(Upgrade.Sources))
         {
             return;
         }
-        if (definitions.Read() is not [_, ..] domains)
-        {
-            host.Upgrades.Report(Upgrade.Sources, isPending: false);
-            return;
-        }
-        var map = DiskMap.Of(await host.Volumes.ReadAsync());
+        var domains = definitions.Read();
+        var map = DiskMap.Of(domains is [] ? [] : await host.Volumes.ReadAsync());
         Refusal? failure = null;
         foreach (var domain in domains)
         {
@@ -42,12 +34,12 @@ sealed class FormerSources(LiveHost host, DomainDisks poolDisks, DiskElements el
                 failure = refused;
             }
         }
-        host.Upgrades.Report(Upgrade.Sources, isPending: failure is not null);
         if (failure is not null)
         {
+            host.Upgrades.Fail(Upgrade.Sources);
             throw failure;
         }
-        examined = modified;
+        host.Upgrades.Complete(Upgrade.Sources);
     }
 
     async Task CorrectAsync(DomainXml domain, DiskMap map)

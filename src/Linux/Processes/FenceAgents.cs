@@ -4,7 +4,6 @@ using System.Text.RegularExpressions;
 namespace OvirtSpm.Linux.Processes;
 
 /// <summary>The folder of fence agents. A host's file is its first level, and each directory <c>HOST.levelN</c> is a further one.</summary>
-/// <remarks>Version 1.3.0 reads only the folder's files, so it never takes one outlet for a host's whole power.</remarks>
 /// <param name="owner">The user that must own the files.</param>
 sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner = 0)
 {

@@ -358,6 +358,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     Task TendAsync(CancellationToken ended) => Task.WhenAll(
         Loops.EveryAsync("pool maintenance", TendingPause, () => Pool?.TendAsync() ?? Task.CompletedTask, ended),
         Loops.EveryAsync("volume maintenance", TendingPause, () => volumes.TendAsync(membership.Generation), ended),
+        Loops.EveryAsync("pool version", TendingPause, () => Gate.TendAsync(leader.Role?.Term?.Fence), ended),
         Loops.EveryAsync("checking this node's address", TendingPause, () => Reach?.CheckAsync() ?? Task.CompletedTask, ended),
         Loops.EveryAsync("recording changes of hosts", TendingPause, RecordHostChangesAsync, ended));
 

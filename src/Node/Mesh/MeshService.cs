@@ -18,7 +18,7 @@ sealed class MeshService(
     /// <summary>How long a host may take from publishing its record to joining the mesh, when many hosts start together.</summary>
     static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Limits the immediate rereads for a new SPM's member record, because an earlier release never writes one.</summary>
+    /// <summary>Limits the immediate rereads for a new SPM's member record, which it may fail to write.</summary>
     const int MaxSpmLookups = 10;
 
     /// <summary>The number of poll intervals after which all hosts should have read a new key. It allows for one slow read.</summary>

@@ -6,6 +6,7 @@ using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Upgrades;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
@@ -107,7 +108,7 @@ static class NodeComposition
             path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks, Libvirt = folder.Libvirt,
-            Loops = node.Loops,
+            Loops = node.Loops, Upgrades = new UpgradeProgress(Path.Combine(state, "upgrades")),
         };
         var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
         var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));

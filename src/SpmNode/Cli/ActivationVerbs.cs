@@ -157,15 +157,8 @@ static class ActivationVerbs
         return command.In(DomainScope.OfSource(reference, parsed => !parsed.GetValue(force)));
     }
 
-    /// <summary>
-    /// Requires the disk definition. An older node reports only how to open the volume itself, and a guest given that would overwrite the
-    /// image format.
-    /// </summary>
     static DiskReply DiskOf(ActivateVolumeReply active) => active.Disk
-        ?? throw (active.Lxc is not null ? Refusal.Conflict(
-            $"volume {active.Volume} is a file tree for a container, not a disk: use --print lxc or path.") : Refusal.Unavailable(
-            $"volume {active.Volume} is active, but its node is older than this program and does not report how a guest opens the disk. "
-            + "Restart the node with this version, and try again."));
+        ?? throw Refusal.Conflict($"volume {active.Volume} is a file tree for a container, not a disk: use --print lxc or path.");
 
     static Task<NodeClient> NodeAt(ParseResult parsed) => CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
 }

@@ -76,14 +76,6 @@ static class AttachmentVerbs
                 Target = parsed.GetValue(target),
             });
             DefinitionVerbs.Warn(plugged.Warnings);
-            if (parsed.GetValue(target) is { } drive && drive != plugged.Target)
-            {
-                DefinitionVerbs.Warn("the node runs an earlier release, which has ignored --target");
-            }
-            if (parsed.GetValue(bus) is not null && plugged.Bus is null)
-            {
-                DefinitionVerbs.Warn("the node runs an earlier release, which has ignored --bus");
-            }
             Output.Print(parsed.GetValue(json), plugged, PlainText.Line(
                 $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
                 + (plugged.Live ? "" : " from its next start")));

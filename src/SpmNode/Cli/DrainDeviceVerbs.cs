@@ -35,7 +35,7 @@ static class DrainDeviceVerbs
         command.SetAction(async (parsed, stop) =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url, ReplyLimit);
-            var reply = await EarlierSpm.AskAsync(node, new RemoveDeviceRequest(NameOf(parsed.GetValue(device)!)), stop);
+            var reply = await node.AskAsync(new RemoveDeviceRequest(NameOf(parsed.GetValue(device)!)), null, stop);
             Output.Print(parsed.GetValue(json), reply, PlainText.Line(
                 $"{reply.Path} removed: {SizeText.Format(reply.FreeBytes)} free"
                 + (reply.IsErased ? "" : ". The SPM could not erase its label; use 'blkdiscard --force --zeroout' before you reuse it")));

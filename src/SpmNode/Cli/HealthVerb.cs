@@ -48,7 +48,7 @@ static class HealthVerb
 
     static async Task<HealthReply> ReadAsync(IReadOnlyList<DomainNode> domains)
     {
-        var answers = await DomainQuery.AskAsync(TokenClient.OfUser, domains, node => PoolHealth.ReadAsync(node), DomainQuery.HealthTimeout);
+        var answers = await DomainQuery.AskAsync(TokenClient.OfUser, domains, node => node.HealthAsync(), DomainQuery.HealthTimeout);
         return HealthReply.Of(
             from answer in answers
             from problem in answer.Value?.Problems ?? [PoolHealth.Unchecked(answer.Failure!, answer.Domain.Local)]

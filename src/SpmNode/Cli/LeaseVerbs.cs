@@ -45,7 +45,7 @@ static class LeaseVerbs
         var name = Name();
         return Verb("delete", "Delete a free named lease, while no 'spm lease hold' runs.", writes: true, async (parsed, pool) =>
         {
-            var deleted = await EarlierSpm.AskAsync(pool, new DeleteLeaseRequest(parsed.GetValue(name)!), CancellationToken.None);
+            var deleted = await pool.AskAsync(new DeleteLeaseRequest(parsed.GetValue(name)!));
             Output.Print(parsed.GetValue(json), deleted, $"deleted the lease '{deleted.Name}'");
             return 0;
         }, name);

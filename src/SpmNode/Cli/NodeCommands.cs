@@ -80,7 +80,7 @@ static class NodeCommands
                 ["commits", $"{status.Commits}, containing {status.CommittedRequests} requests"],
                 .. Active(status, await naming),
                 .. domain is { Space.Takeover: not null, HasOpenTerm: false } && status.LeaderId is not null
-                    ? [["warning", "quick takeover is suspended: the SPM runs an earlier release, or has yet to start a new term"]]
+                    ? [["warning", "quick takeover is suspended: the SPM has yet to start a new term"]]
                     : Array.Empty<string[]>(),
                 .. Problems(await judging, status),
             ]);

@@ -64,7 +64,7 @@ static class PoolCheck
             return namesNode;
         }
         // The SPM's warnings about the whole pool name no host.
-        var isOwnWarning = EarlierWarnings.Convert(node).Exists(warning => warning.Code == problem.Code);
+        var isOwnWarning = (node.Ranked ?? []).Any(warning => warning.Code == problem.Code);
         return isOwnWarning && (namesNode || problem.Hosts is []);
     }
 

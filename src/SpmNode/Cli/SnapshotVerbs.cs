@@ -28,7 +28,7 @@ static class SnapshotVerbs
         {
             var below = (await pool.AskAsync(new ListSnapshotsRequest(volume))).Snapshots;
             return below is [var newest, ..]
-                && VolumePart.Of(await pool.AskAsync(new GetVolumeRequest(newest.Volume))) != VolumePart.NamedParent ? below : [];
+                && (await pool.AskAsync(new GetVolumeRequest(newest.Volume))).Part != VolumePart.NamedParent ? below : [];
         }
         catch (Refusal)
         {

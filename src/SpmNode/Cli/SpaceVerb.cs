@@ -61,7 +61,7 @@ static class SpaceVerb
                 return;
             }
             await using var pool = StorageKinds.OpenPool(parsed, target, sectorSize, wait);
-            var space = await SpaceChange.RunAsync(pool, request);
+            var space = await pool.AskAsync(request);
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(space);

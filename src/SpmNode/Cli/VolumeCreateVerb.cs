@@ -103,10 +103,6 @@ static class VolumeCreateVerb
                 ? CommandContext.RunAsync("copying", asJson, stop, context => new DomainPair(context, here.Url, there.Url).CopyAsync(asked))
                 : TerminalProgress.RunAsync(asked.Preallocate ? "preallocating" : "copying",
                     asJson || (asked.Source is null && !asked.Preallocate), progress => pool.AskAsync(asked, progress, stop)));
-            if (asked.Flat && created.Flat != true)
-            {
-                throw await EarlierSpm.RefusalAsync(pool, $"has no flat volumes and created {created.Volume} as an ordinary one");
-            }
             if (isOverlay)
             {
                 await Console.Error.WriteLineAsync(ManualOverlay.Note);

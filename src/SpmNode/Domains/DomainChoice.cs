@@ -82,7 +82,7 @@ sealed class DomainChoice(DomainRoute route)
         }
         catch (Refusal)
         {
-            // Local storage and earlier releases know only running guests, and only an admin may list the others.
+            // Local storage knows only running guests, and only an admin may list the others.
             return false;
         }
     }

@@ -6,25 +6,12 @@ namespace OvirtSpm.SpmNode.Domains;
 /// <summary>Gets a domain's health from its node, for the commands that show it.</summary>
 static class PoolHealth
 {
-    /// <exception cref="Refusal">The node does not answer.</exception>
-    public static async Task<HealthReply> ReadAsync(NodeClient node, TimeSpan? limit = null)
-    {
-        try
-        {
-            return await node.HealthAsync(limit);
-        }
-        catch (Refusal older) when (older.IsUnknownRoute)
-        {
-            return OfOneNode(await node.StatusAsync(), "its node runs an earlier release");
-        }
-    }
-
     /// <summary>For a command that has the node's status, and shows at least its warnings.</summary>
     public static async Task<HealthReply> ReadAsync(NodeClient node, StatusReply status)
     {
         try
         {
-            return await ReadAsync(node);
+            return await node.HealthAsync();
         }
         catch (Refusal failed)
         {
@@ -39,7 +26,7 @@ static class PoolHealth
         // The margin leaves time for the request and the reply.
         var limit = DomainQuery.StatusHealthTimeout;
         var answers = await DomainQuery.AskAsync(
-            [node], async (asked, _) => await ReadAsync(await asked.OnAsync(on), limit * 0.8), limit * 1.2);
+            [node], async (asked, _) => await (await asked.OnAsync(on)).HealthAsync(limit * 0.8), limit * 1.2);
         return answers[0].Value ?? OfOneNode(status, WhyUnread(answers[0].Failure!));
     }
 

@@ -85,7 +85,7 @@ sealed partial class HostDomains
         return all.ConvertAll(domain => domain.Options.Listen == port ? domain with { SharedAddress = AddressOf(domain) } : domain);
     }
 
-    /// <summary>The first domain keeps its address, so that hosts of earlier releases still reach it.</summary>
+    /// <summary>The first domain keeps its address, so that its clients need no change.</summary>
     static NodeAddress? AddressOf(HostDomain domain)
     {
         var listen = IPEndPoint.Parse(domain.Options.Listen);

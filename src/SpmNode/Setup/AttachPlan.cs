@@ -74,11 +74,6 @@ sealed class AttachPlan(
                 found?.WatchdogTimeoutSeconds ?? wanted.WatchdogTimeoutSeconds, attached);
         (options.Lun, options.Uuid, options.Watchdog) = (preparation.Location, found?.Domain, watchdog.Setting);
         Derive(options, choice, host, LocalDomain.Is(kind.Name));
-        if (found is not null && !LocalDomain.Is(found.Kind) && options.Listen == host.Home.Options.Listen)
-        {
-            using var area = await ((SharedPlace)StorageKinds.Find(address)).OpenControlAreaAsync(readOnly: true);
-            await RefuseOlderHostsAsync(area);
-        }
         return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog)
         {
             Doubles = found is null ? [] : await FindDoublesAsync(address, host),
@@ -143,7 +138,7 @@ sealed class AttachPlan(
     static async Task<List<VolumeReply>> FindDoublesAsync(DomainAddress address, HostDomains host)
     {
         static IEnumerable<VolumeReply> UniqueIn(IEnumerable<VolumeReply> volumes) =>
-            volumes.Where(volume => volume.State == "ready" && VolumePart.Of(volume) is VolumePart.Top or VolumePart.GuestRecord
+            volumes.Where(volume => volume.State == "ready" && volume.Part is VolumePart.Top or VolumePart.GuestRecord
                 && Guid.TryParse(volume.Image, out _));
 
         var returning = await ReadAsync(address, new ListVolumesRequest());
@@ -186,23 +181,6 @@ sealed class AttachPlan(
             throw Refusal.Conflict(at?.Lun == found.Lun ? $"{found.Lun} is already attached as '{twin.Name}'. Use --domain {twin.Name}."
                 : $"{found.Lun} has the UUID of '{twin.Name}' ({twin.Options.Lun}), so it is another path to that domain, or a storage "
                 + "snapshot of it. A host cannot serve both. To recover a disk from a snapshot, use 'spm volume export --domain'.");
-        }
-    }
-
-    /// <summary>
-    /// Hosts of earlier releases do not name the domain when they connect, so a gateway would pass them to the wrong node.
-    /// </summary>
-    internal static async Task RefuseOlderHostsAsync(IControlArea area)
-    {
-        // A node that has just joined has marked its host id (R36), but has no member record yet.
-        var marked = (await HostWatch.HeldAsync(area)).Where(held => held.IsReadable && held.Lease!.IsMarked).Select(held => held.HostId);
-        var members = await new MemberRecordStore(area).ReadUpToAsync(SpmLayout.Hosts);
-        var older = (await SetupPlan.JoinedNodesAsync(area))
-            .Where(one => !marked.Contains(one.Host) && members[one.Host - 1].Newest is not { FollowsStorageChanges: true });
-        if (string.Join(", ", older.Select(one => $"'{one.Name}'")) is [_, ..] names)
-        {
-            throw Refusal.Conflict($"an earlier release runs in this domain on {names}, and cannot reach a node through a gateway. "
-                + "Upgrade it, or give this node a port of its own with --port.");
         }
     }
 

@@ -18,7 +18,7 @@ static class AttachVerb
             .AcceptOnlyFromAmong([.. StorageKinds.All.Select(one => one.Name)]);
         var devices = CommonOptions.Devices("the domain's other LUNs; with --create and a local kind, its disk");
         var config = new Option<string>("--config") { Description = "take over this settings file of a stopped node, with its state" };
-        var port = new Option<int?>("--port") { Description = "give the node a port of its own, which hosts of earlier releases need" };
+        var port = new Option<int?>("--port") { Description = "give the node a port of its own, instead of sharing the gateway's" };
         var watchdog = new Option<string>("--watchdog") { Description = "as for 'spm node'; by default, the host's watchdog is shared" };
         var (yes, json) = (new Option<bool>("--yes") { Description = "do not prompt for confirmation" }, CommonOptions.Json());
         var sectorSize = CommonOptions.SectorSize();

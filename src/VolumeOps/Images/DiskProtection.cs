@@ -1,5 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
-
 namespace OvirtSpm.VolumeOps.Images;
 
 /// <summary>Sets and enforces the <see cref="ProtectionLabel"/>.</summary>
@@ -23,10 +21,6 @@ static class DiskProtection
 
     /// <summary>Checks one layer, which the caller has locked. The disk may have been protected since the request was admitted.</summary>
     public static void Check(VolumeInfo volume, string what) => Check(volume, DiskMap.Of([volume]), what);
-
-    public static async Task RequireReleaseAsync(IControlArea area) => Releases.RequireProtection(
-        (await new HostRecordStore(area).ReadAllAsync()).Where(pair => pair.Newest is { Url.Length: > 0 })
-            .Select(pair => (pair.Newest!.Name, (string?)pair.Newest.Build)), $"the disk {What}");
 
     /// <remarks>The label can be removed in any state, so that it never keeps an operator from cleaning up.</remarks>
     public static async Task<VolumeInfo> SetAsync(ImageWork work, VolumeInfo volume, VolumeChange.Protect change)

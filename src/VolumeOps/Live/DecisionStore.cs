@@ -10,9 +10,6 @@ sealed class DecisionStore(IControlArea controlArea)
     /// <exception cref="Refusal">Both copies of the record are damaged.</exception>
     public async Task<bool> HasAsync(int host, ulong operation) => (await ReadAsync(host)).Newest?.Operations.Contains(operation) ?? false;
 
-    /// <summary>Whether the host has written its record in this generation. Earlier releases write none.</summary>
-    public async Task<bool> IsWrittenAsync(int host, ulong generation) => (await ReadAsync(host)).Of(generation) is not null;
-
     /// <summary>Updates both copies, so that later damage to one cannot bring back the previous record.</summary>
     /// <param name="mayBeLost">No volume has a mark of this host, so a damaged record can safely be replaced.</param>
     public async Task ChangeAsync(int host, ulong generation, Func<IEnumerable<ulong>, IEnumerable<ulong>> change, bool mayBeLost = false)

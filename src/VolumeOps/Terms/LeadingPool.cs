@@ -63,7 +63,7 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
         async Task<TReply> AnswerAsync(IPoolRequest<TReply> admitted)
         {
             await parts.Drift.BeforeAsync(admitted);
-            await DomainRules.BeforeAsync(admitted, parts.Work, area, clock);
+            DomainRules.Before(admitted, parts.Work);
             await DiskIds.StoreAsync(admitted, parts.Work);
             // A deletion by name differs from one by UUID, so this gets the request as it was typed.
             await ImpliedNames.StoreAsync(request, parts.Work);
@@ -211,11 +211,6 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
     async Task<VolumeReply> CreateAdmittedAsync(
         CreateVolumeRequest request, ImageOrigin? origin, IProgress<double>? progress, CancellationToken stop)
     {
-        if (request.Flat)
-        {
-            // R41: an earlier release would stop a flat volume's guest, or cut off its internal snapshots with 'volume reduce'.
-            await ReleaseGate.RequireAsync(area, "the flat volume was not created");
-        }
         if (request.Replaces is not null && origin is null)
         {
             throw Refusal.Invalid("'replaces' applies only to uploads.");

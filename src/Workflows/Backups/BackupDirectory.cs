@@ -18,9 +18,9 @@ static class BackupDirectory
     public static async Task PrepareAsync(NodeClient node, string directory, bool marks, bool isNew, Action<string> warn)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
-        var known = await KnownAsync(node);
-        var before = known?.Find(one => one.Path == path);
-        var (mountPoint, unmounted) = ShareMount.Locate(Resolved(path), known?.Select(one => one.MountPoint) ?? []);
+        var known = (await node.BackupLocationsAsync()).Where(one => one.Machine == Environment.MachineName).ToList();
+        var before = known.Find(one => one.Path == path);
+        var (mountPoint, unmounted) = ShareMount.Locate(Resolved(path), known.Select(one => one.MountPoint));
         var hasMarker = before?.Marker is { } expected && File.Exists(Path.Combine(path, expected));
         var problem = isNew || hasMarker ? null
             : unmounted is not null && before?.MountPoint != mountPoint ? $"{unmounted} is not mounted"
@@ -35,7 +35,7 @@ static class BackupDirectory
         var location = new BackupLocation(Environment.MachineName, path, mountPoint, marker);
         try
         {
-            await (known is null || location == before ? Task.CompletedTask : node.RecordAsync(location));
+            await (location == before ? Task.CompletedTask : node.RecordAsync(location));
         }
         catch (Refusal failed) when (failed.Code is RefusalCode.Unavailable or RefusalCode.NoSpace)
         {
@@ -49,19 +49,6 @@ static class BackupDirectory
         var folder = Directory.CreateDirectory(Path.Combine(directory, ".locks"), BackupFolder.Private);
         return PlainFile.TryLock(folder.FullName, $"{Guid.Parse(image)}")
             ?? throw Refusal.Conflict($"another backup of this disk to {directory} is running. Wait for it to complete.");
-    }
-
-    /// <returns>The backup directories recorded for this machine, or null if the node runs an earlier release.</returns>
-    static async Task<List<BackupLocation>?> KnownAsync(NodeClient node)
-    {
-        try
-        {
-            return [.. (await node.BackupLocationsAsync()).Where(one => one.Machine == Environment.MachineName)];
-        }
-        catch (Refusal older) when (older.IsUnknownRoute)
-        {
-            return null;
-        }
     }
 
     static string Resolved(string path) => Directory.Exists(path) ? RealPath.OfDirectory(path)

@@ -174,7 +174,7 @@ sealed class BackupFolder(WorkflowContext context, BackupRequest request, Backup
             Disk = volume.Disk,
             Volume = volume.Volume,
             Format = volume.Format,
-            Snapshot = VolumePart.Of(volume) is VolumePart.Snapshot or VolumePart.Retired or VolumePart.NamedParent ? true : null,
+            Snapshot = volume.Part is VolumePart.Snapshot or VolumePart.Retired or VolumePart.NamedParent ? true : null,
             Flat = volume.Flat,
             Domain = status.Domain,
             ContentVersion = state.Version,

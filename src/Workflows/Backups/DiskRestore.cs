@@ -117,8 +117,8 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         var restored = await ImportAsync(home, NewVolume(null, disk.Format) with { Replaces = disk.Volume });
         if (restored.Image != disk.Image || restored.Snapshot == true)
         {
-            throw Refusal.Conflict($"'{disk.Alias ?? disk.Volume}' was not replaced: the SPM was interrupted, or runs an earlier release. "
-                + $"The backup is in volume {restored.Volume}; delete that, and repeat the command with an up-to-date SPM.");
+            throw Refusal.Conflict($"'{disk.Alias ?? disk.Volume}' was not replaced: the SPM was interrupted. "
+                + $"The backup is in volume {restored.Volume}; delete that, and repeat the command.");
         }
         NotePrevious(disk.Volume);
         return restored;
@@ -128,15 +128,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     async Task<VolumeReply> ReplaceLocalAsync(RestoreTarget home, VolumeReply disk)
     {
         var request = NewVolume(null) with { Replaces = disk.Volume };
-        VolumeReply restored;
-        try
-        {
-            restored = await ImportAsync(home, request);
-        }
-        catch (Refusal older) when (older.Code == RefusalCode.Unsupported && disk.Part is null)
-        {
-            throw Refusal.Unsupported("the domain's node still runs an earlier release. Restart it, and repeat the command.");
-        }
+        var restored = await ImportAsync(home, request);
         if (disk.State != "lost")
         {
             NotePrevious(request.Volume);

@@ -104,14 +104,14 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             .MaxBy(one => (IsCertain(one), IsHere(one), one.Manifest.Taken));
     }
 
-    /// <summary>A release without archives saves only the disks, and so does a user who is not an admin.</summary>
+    /// <summary>Only the disks are saved on local storage, and for a user who is not an admin.</summary>
     void NoteFailure(Refusal failed)
     {
         if (failed.Code == RefusalCode.Denied)
         {
             context.Warn("the backup has no guest definitions, because only an admin can read them");
         }
-        else if (!failed.IsUnknownRoute && failed.Code != RefusalCode.Unsupported)
+        else if (failed.Code != RefusalCode.Unsupported)
         {
             failure ??= failed;
         }

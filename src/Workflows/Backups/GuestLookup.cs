@@ -6,7 +6,7 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary>Finds the libvirt guests that use the disks of a domain.</summary>
 static class GuestLookup
 {
-    /// <summary>H15: asks the node. One before version 1.2.0 or on local storage cannot answer, and it answers only an admin.</summary>
+    /// <summary>H15: asks the node. One on local storage cannot answer, and it answers only an admin.</summary>
     public static async Task<IReadOnlyList<GuestUserReply>> ReadAsync(
         WorkflowContext context, NodeClient node, IReadOnlyList<DiskSummary> disks)
     {
@@ -14,8 +14,7 @@ static class GuestLookup
         {
             return await node.Steps.UsersAsync();
         }
-        catch (Refusal unable) when (unable.IsUnknownRoute
-            || unable.Code is RefusalCode.Invalid or RefusalCode.Unsupported or RefusalCode.Denied)
+        catch (Refusal unable) when (unable.Code is RefusalCode.Unsupported or RefusalCode.Denied)
         {
             try
             {

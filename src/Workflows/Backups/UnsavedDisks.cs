@@ -85,24 +85,11 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         {
             await using var node = context.Connect(home.Url!);
             if (await node.Steps.Direct.SourcesAsync(query) is [var source]
-                && home.Volumes.Where(one => IsSource(one, source)).ToList() is [var volume])
+                && home.Volumes.Where(one => one.Volume == source.Volume).ToList() is [var volume])
             {
                 return (home, volume);
             }
         }
         return null;
-    }
-
-    /// <summary>A node of version 1.1.0 names the volume only in its element.</summary>
-    static bool IsSource(VolumeReply volume, DiskSourceReply source)
-    {
-        if (source.Volume is not null)
-        {
-            return volume.Volume == source.Volume;
-        }
-        var found = ImageReference.Of(source);
-        var id = $"{found.Image}";
-        return volume.Role == "internal" ? volume.Volume == id && volume.Image != id
-            : (volume.Image == id || volume.Volume == id) && volume.Alias == found.Alias;
     }
 }

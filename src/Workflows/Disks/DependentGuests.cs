@@ -94,8 +94,8 @@ static class DependentGuests
     public static async Task RefuseDetachAsync(ConnectNode connect, string url, string domain)
     {
         var answer = await DomainQuery.AskOneAsync(connect, url, node => node.Steps.UsersAsync(), UsersTimeout);
-        // A local domain has no records, and a node of an earlier release does not know the step.
-        if (answer.Failure is { IsUnknownRoute: false, Code: not (RefusalCode.Unsupported or RefusalCode.Invalid) } failure)
+        // A local domain has no records.
+        if (answer.Failure is { Code: not RefusalCode.Unsupported } failure)
         {
             throw Refusal.Unavailable($"it is unknown whether guests need domain '{domain}': {failure.Message} If none does, use --force.");
         }

@@ -15,16 +15,13 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
     /// <summary>The disks for which this run attempted a snapshot, with the reason if it failed.</summary>
     readonly Dictionary<string, string?> tried = [];
 
-    /// <summary>The snapshots of this run, which an SPM before version 1.2.0 does not label.</summary>
-    readonly HashSet<string> taken = [];
-
     /// <exception cref="Refusal">Some volumes remain on the LUN.</exception>
     public async Task RunAsync()
     {
         for (var moved = 0L; ;)
         {
             context.Stop.ThrowIfCancellationRequested();
-            var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device), context.Stop);
+            var reply = await node.AskAsync(new DrainDeviceRequest(device), null, context.Stop);
             moved += reply.MovedBytes;
             context.Progress.Report((double)moved / Math.Max(1, moved + reply.LeftBytes));
             if (reply.MovedBytes > 0)
@@ -57,7 +54,7 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             await node.EndTaskAsync(running.Task);
             context.Note($"stopped the task that was draining {running.Volume}");
         }
-        var reply = await EarlierSpm.AskAsync(node, new DrainDeviceRequest(device, Cancel: true), context.Stop);
+        var reply = await node.AskAsync(new DrainDeviceRequest(device, Cancel: true), null, context.Stop);
         await MergeSnapshotsAsync();
         return reply;
     }
@@ -70,7 +67,6 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
             var before = await DiskCatalog.SummaryAsync(node, disk);
             await quiet.ChangeAsync(disk, null, new GuestWork.Snapshot(Snapshot.FreeNameIn(before), "off"),
                 stopped: () => throw Refusal.Conflict("No watched guest runs on it: deactivate it."));
-            taken.Add(before.Top.Volume);
             await TemporarySnapshot.LabelAsync(node, before.Top);
             return null;
         }
@@ -86,10 +82,9 @@ sealed class DeviceDrain(WorkflowContext context, NodeClient node, string device
         var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest(), null, context.Stop));
         foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
         {
-            Snapshot.NoteUnlabeled(context, disk.Name, disk.Snapshots.Where(one => !taken.Contains(one.Volume)));
-            if (disk.Snapshots.FirstOrDefault(one => Snapshot.Is(one) || taken.Contains(one.Volume)) is { } left)
+            Snapshot.NoteUnlabeled(context, disk.Name, disk.Snapshots);
+            if (disk.Snapshots.FirstOrDefault(Snapshot.Is) is { } left)
             {
-                taken.Remove(left.Volume);
                 await quiet.RunAsync(new DeleteSnapshotRequest(DiskSummary.SnapshotName(left)) { Disk = disk.Top.Volume });
             }
         }

@@ -17,10 +17,6 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
             throw Refusal.Unsupported($"volume {top.Volume} is {top.Format}; only thin (cow) volumes can be compacted.");
         }
         var chain = await node.AskAsync(new ListSnapshotsRequest(top.Volume, WithInternal: true));
-        if (chain.Host is null)
-        {
-            await EarlierSpm.RefuseAsync(context.Connect, node, "compacts only the disks of running guests");
-        }
         if (asked.DropInternalSnapshots != true)
         {
             RefuseInternalSnapshots(chain);

@@ -2,7 +2,7 @@ using OvirtSpm.Api.Http;
 
 namespace OvirtSpm.Workflows.Disks;
 
-/// <summary>Runs a disk operation to its end: in a node, or in a command if there is no node with <c>/v1/disks</c>.</summary>
+/// <summary>Runs a disk operation to its end: in a node, or in a command if there is no node.</summary>
 sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
 {
     NodeClient Node => (NodeClient)pool;
@@ -18,7 +18,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         _ => null,
     };
 
-    /// <summary>Has the node run the operation, if it can.</summary>
+    /// <summary>Has the node run the operation, if there is one.</summary>
     public async Task<TaskReply> SendAsync(DiskRequest request)
     {
         // These names would address another route. The volume requests report them.
@@ -27,14 +27,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         {
             return await RunAsync(request);
         }
-        try
-        {
-            return await RunAsync(request, node.BeginAsync);
-        }
-        catch (Refusal older) when (older.IsUnknownRoute)
-        {
-            return await RunAsync(request);
-        }
+        return await RunAsync(request, node.BeginAsync);
     }
 
     /// <summary>Runs the operation in this process.</summary>

@@ -119,12 +119,6 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         // A protected volume may have become the parent of another since.
         var top = !asked.On && await pool.AskAsync(new GetVolumeRequest(asked.Disk)) is { Protected: true } labeled
             ? labeled : await DiskCatalog.FindAsync(pool, asked.Disk);
-        if (pool is NodeClient node)
-        {
-            // The SPM checks this too, but an older one would only report that it cannot read the request.
-            Releases.RequireProtection(
-                (await node.HostsAsync()).Where(host => asked.On || host.Role == "spm"), "the protection was not changed");
-        }
         return await AskSpmAsync(new VolumeChange.Protect(asked.On) { Volume = top.Volume, Request = asked.Request });
     }
 
@@ -146,8 +140,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
     }
 
     /// <summary>
-    /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name. An SPM of an
-    /// earlier release answers with the outcome of the id's first use.
+    /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name.
     /// </summary>
     async Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked)
     {

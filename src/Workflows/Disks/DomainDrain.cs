@@ -28,7 +28,7 @@ sealed class DomainDrain(WorkflowContext context, NodeClient node)
         {
             await RelinkEarlierMovesAsync(targets.Select(one => (one.Domain.Node, one.Volumes)));
         }
-        await SpaceChange.RunAsync(node, new SpaceRequest(State: "closed"));
+        await node.AskAsync(new SpaceRequest(State: "closed"));
         // An interrupted move may have removed a disk here before its copy became usable.
         var unfinished = targets.SelectMany(one => one.Volumes.Where(copy => copy is { State: "arriving", Role: "leaf" }
             && volumes.All(volume => volume.Volume != copy.Volume)).Select(copy => new DrainStep(copy, one.Domain.Node)));

@@ -19,11 +19,14 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
     /// <param name="needsSnapshots">Refuse a live move if the snapshots cannot move too, instead of leaving them behind.</param>
     public async Task<VolumeReply> MoveAsync(string volume, long bytesPerSecond, bool needsSnapshots = false)
     {
+        if (!UpdatesLibvirt)
+        {
+            await RequireReleasesAsync();
+        }
         if (await DefinitionMove.TryRunAsync(context.Connect, from, to, volume) is { } definition)
         {
             return definition;
         }
-        await RequireProtectionAsync(volume);
         await DependentGuests.RefuseSavedAsync(context, from, volume);
         var work = new GuestWork.Move(await TargetAtGuestAsync(volume), bytesPerSecond, needsSnapshots, DropsInternalSnapshots)
         {
@@ -100,15 +103,11 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         }));
     }
 
-    async Task RequireProtectionAsync(string volume)
+    async Task RequireReleasesAsync()
     {
-        // The move itself reports an unknown volume, or completes an interrupted attempt.
-        var found = await TryAskAsync(from, new GetVolumeRequest(volume));
-        if (found.Value?.Protected == true)
-        {
-            await using var target = context.Connect(to);
-            Releases.RequireProtection(await target.HostsAsync(), "the protected disk was not moved");
-        }
+        await using var source = context.Connect(from);
+        await using var target = context.Connect(to);
+        await Task.WhenAll(source.RequireReleaseAsync(), target.RequireReleaseAsync());
     }
 
     async Task<VolumeReply> AcrossFailoversAsync(Func<Task<VolumeReply>> attempt)
@@ -129,29 +128,13 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
         }
         var (spm, id) = (DomainTransfer.SpmOf(status), new RequestIds(0, Guid.NewGuid()).Next());
         var isPrivate = !target.IsPlain || ThisHost.IsHere(target.Address);
-        try
-        {
-            return await DomainTransfer.RunAsync(
-                source, target, request with { From = spm, Request = id }, context.Progress, context.Stop, isPrivate);
-        }
-        catch (Refusal refused) when (context.Domains.All is not [] && refused.Reason is null
-            && refused.Code is RefusalCode.Conflict or RefusalCode.Unavailable)
-        {
-            if ((await EarlierSpmAtAsync(from) ?? await EarlierSpmAtAsync(to)) is not { } older)
-            {
-                throw;
-            }
-            throw new Refusal(refused.Code,
-                $"{refused.Message} The SPM '{older}' runs an earlier release, which cannot copy templates between domains.");
-        }
+        return await DomainTransfer.RunAsync(
+            source, target, request with { From = spm, Request = id }, context.Progress, context.Stop, isPrivate);
     }
 
     /// <summary>A move needs both domains, so a slow one is awaited for as long as for any other request.</summary>
     Task<Answer<DomainNode, T>> TryAskAsync<T>(string url, IPoolRequest<T> request) =>
         DomainQuery.AskOneAsync(context.Connect, url, node => node.AskAsync(request), Timeout.InfiniteTimeSpan);
-
-    async Task<string?> EarlierSpmAtAsync(string url) =>
-        (await DomainQuery.AskOneAsync(context.Connect, url, node => EarlierSpm.FindAsync(context.Connect, node))).Value;
 
     /// <summary>A live move needs the target domain's node on the guest's host, which need not be this one.</summary>
     async Task<string> TargetAtGuestAsync(string volume)

@@ -72,7 +72,7 @@ sealed class RepeatedRequests(IStoragePool pool)
         {
             return request.Request is { } id ? await pool.AskAsync(new RememberRequest(id, RequestDigest.Of(request), result)) : null;
         }
-        catch (Refusal absent) when (absent.IsUnknownRoute || absent.Reason is FailoverReasons.NoSpm or FailoverReasons.SpmLost)
+        catch (Refusal absent) when (absent.Reason is FailoverReasons.NoSpm or FailoverReasons.SpmLost)
         {
             // A guest's task waits for the next SPM, which refuses it if it has run before.
             return null;

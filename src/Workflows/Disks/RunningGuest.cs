@@ -74,14 +74,14 @@ sealed class RunningGuest(WorkflowContext context, NodeClient node, TaskReply ta
         return last;
     }
 
-    /// <returns>Null if the host watches no guest with that disk, or runs a release without live operations.</returns>
+    /// <returns>Null if the host watches no guest with that disk.</returns>
     static async Task<TaskReply?> TryBeginAsync(NodeClient node, GuestWork work)
     {
         try
         {
             return await node.BeginAsync(work);
         }
-        catch (Refusal none) when (none.Reason == GuestWork.NoGuest || none.IsUnknownRoute)
+        catch (Refusal none) when (none.Reason == GuestWork.NoGuest)
         {
             return null;
         }
@@ -102,7 +102,7 @@ sealed class RunningGuest(WorkflowContext context, NodeClient node, TaskReply ta
         }
         catch (Refusal)
         {
-            // An older node, local storage, a dead host or an unknown volume. The request for a stopped disk reports any error.
+            // Local storage, a dead host or an unknown volume. The request for a stopped disk reports any error.
             return false;
         }
     }

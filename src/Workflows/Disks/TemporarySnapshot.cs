@@ -3,9 +3,8 @@ namespace OvirtSpm.Workflows.Disks;
 /// <summary>A snapshot that a clone, a compaction or a drain takes for itself. Its label, not its name, permits deleting it.</summary>
 sealed record TemporarySnapshot(string Name)
 {
-    /// <remarks>An SPM before version 1.2.0 stores no label, so the name has to do.</remarks>
-    public bool Is(VolumeReply snapshot) => snapshot.Part is null ? DiskSummary.SnapshotName(snapshot) == Name
-        : snapshot.Temporary == true && DiskSummary.SnapshotName(snapshot).StartsWith(Name, StringComparison.Ordinal);
+    public bool Is(VolumeReply snapshot) =>
+        snapshot.Temporary == true && DiskSummary.SnapshotName(snapshot).StartsWith(Name, StringComparison.Ordinal);
 
     /// <summary>The usual name, or a numbered one if a user's snapshot has it.</summary>
     public string FreeNameIn(DiskSummary disk)
@@ -27,18 +26,9 @@ sealed record TemporarySnapshot(string Name)
     }
 
     /// <summary>Labels the volume that was the disk's top until the snapshot was taken.</summary>
-    /// <remarks>This is a second request, because an earlier SPM recognizes a completed snapshot by its exact description.</remarks>
-    public static async Task LabelAsync(IStoragePool pool, VolumeReply formerTop)
-    {
-        try
-        {
-            await pool.AskAsync(new VolumeChange.Set { Volume = formerTop.Volume, Temporary = true });
-        }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.Invalid)
-        {
-            // An SPM before version 1.2.0 finds no change in this request. Only an interrupted run would need the label.
-        }
-    }
+    /// <remarks>This is a second request, because recovery recognizes a completed snapshot by its exact description.</remarks>
+    public static Task LabelAsync(IStoragePool pool, VolumeReply formerTop) =>
+        pool.AskAsync(new VolumeChange.Set { Volume = formerTop.Volume, Temporary = true });
 
     bool IsUsualOrNumbered(string name) =>
         name == Name || (name.StartsWith($"{Name}-", StringComparison.Ordinal) && name[(Name.Length + 1)..].All(char.IsAsciiDigit));

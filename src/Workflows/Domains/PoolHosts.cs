@@ -33,14 +33,14 @@ static class PoolHosts
         }
     }
 
-    /// <summary>The tasks of every host that knows the route, with a warning for each host that does not answer.</summary>
+    /// <summary>The tasks of every host, with a warning for each host that does not answer.</summary>
     public static async Task<List<TaskReply>> TasksAsync(
         WorkflowContext context, NodeClient node, Func<NodeClient, Task<IReadOnlyList<TaskReply>>> ask)
     {
         var names = (await node.HostsAsync()).Where(MayAnswer).ToDictionary(host => $"{host.HostId}", host => host.Name);
         return await CollectAsync(context.Connect, node.Address, names.Keys, ask, (host, failed) =>
         {
-            if (failed is { IsUnknownRoute: false, Code: RefusalCode.Unavailable })
+            if (failed.Code == RefusalCode.Unavailable)
             {
                 context.WarnOnce($"the tasks of '{names[host]}' are unknown, because no answer came from there");
             }

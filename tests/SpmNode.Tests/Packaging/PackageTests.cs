@@ -28,7 +28,7 @@ public sealed partial class PackageTests
             var pages = Directory.GetFiles(manual, "*.md", SearchOption.AllDirectories)
                 .Where(page => new FileInfo(page).LinkTarget is null);
             Assert.Empty(pages.SelectMany(Surface.MarkdownLinks.Broken));
-            Assert.StartsWith("# Troubleshooting", File.ReadAllText($"{manual}/docs/troubleshooting.md"));
+            Assert.StartsWith("# Troubleshooting", File.ReadAllText($"{manual}/docs/reference/troubleshooting.md"));
             var runbooks = Regex.Matches(File.ReadAllText($"{manual}/examples/alerts.yml"), @"runbook: (\S+)");
             Assert.NotEmpty(runbooks);
             Assert.All(runbooks, link => Assert.True(Surface.MarkdownLinks.Resolves($"{folder}/root{link.Groups[1]}"), link.Value));

@@ -23,7 +23,7 @@ sealed class BackupWorld : IAsyncDisposable
     public MemoryDisks Content { get; private set; } = new();
 
     /// <summary>The nodes do not know the step that lists a domain's guests.</summary>
-    public bool IsEarlierRelease { get; set; }
+    public bool DeniesUsers { get; set; }
 
     /// <summary>The exports of a backup appear only after a while, as with an I/O thread before QEMU 9.</summary>
     public bool StagesBackups { get; set; }

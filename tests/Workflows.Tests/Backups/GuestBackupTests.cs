@@ -295,7 +295,7 @@ public sealed class GuestBackupTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task R52_the_archive_of_a_guest_on_a_branch_finds_the_disk_by_its_id(bool isEarlierRelease)
+    public async Task R52_the_archive_of_a_guest_on_a_branch_finds_the_disk_by_its_id(bool deniesUsers)
     {
         var (original, node) = (await world.AddGuestAsync("vm", 0), world.Nodes[0]);
         await node.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "vm-0" });
@@ -304,7 +304,7 @@ public sealed class GuestBackupTests : IAsyncLifetime
         lab.Disks["vda"] = branch.Disk!;
         await world.WriteAsync(lab);
         await world.WriteAsync(original);
-        world.IsEarlierRelease = isEarlierRelease;
+        world.DeniesUsers = deniesUsers;
 
         await world.BackUpAsync(world.Nightly("mon"));
 

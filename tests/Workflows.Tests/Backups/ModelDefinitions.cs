@@ -19,7 +19,9 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
         var tops = step.Action is DefinitionAction.Users or DefinitionAction.Export ? await world.TopsAsync() : [];
         switch (step.Action)
         {
-            case DefinitionAction.Users when !world.IsEarlierRelease:
+            case DefinitionAction.Users when world.DeniesUsers:
+                throw new Refusal(RefusalCode.Denied, "only an admin may list the guests.");
+            case DefinitionAction.Users:
                 return new() { Users = [.. world.Guests.Select(one => UserOf(one, tops)).Where(IsUser)] };
             case DefinitionAction.Find or DefinitionAction.Define:
                 return new(guest?.Describe());

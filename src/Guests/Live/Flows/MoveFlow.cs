@@ -246,9 +246,9 @@ sealed class MoveFlow(LiveHost host, GuestTask task) : CopyFlow(host, task)
         {
             await other.FollowMoveAsync(new MovedDiskRequest($"{Work.Note.Disks[0]}", domain, Work.Note.Guest));
         }
-        catch (Refusal old) when (old.IsUnknownRoute || old.Code == RefusalCode.NotFound)
+        catch (Refusal absent) when (absent.Code == RefusalCode.NotFound)
         {
-            Remark($"The other node does not watch the guest: {old.Message}");
+            Remark($"The other node does not watch the guest: {absent.Message}");
         }
     }
 

@@ -4,8 +4,8 @@ namespace OvirtSpm.Storage.Block.Activation;
 
 /// <summary>G8: detects the programs that may have written to a volume without renewing its <see cref="WriteStamp"/>.</summary>
 /// <remarks>
-/// Every writer holds a host id. An offline command, a repair or a downgraded node must acquire one, which raises its generation. A running
-/// node of release 1.0.0 writes no stamps, but each of its activations raises a sequence number in its activation map.
+/// Every writer holds a host id. An offline command or a repair must acquire one, which raises its generation, and each of its
+/// activations raises a sequence number in its activation map.
 /// </remarks>
 static class UnstampedWriters
 {
@@ -24,7 +24,7 @@ static class UnstampedWriters
                 return null;
             }
             parts.Add($"{host}:{id.OwnerGeneration}");
-            var stamps = members[host - 1].Newest is { StampsWrites: true, IsClosed: false } node && node.Generation == id.OwnerGeneration;
+            var stamps = members[host - 1].Newest is { IsClosed: false } node && node.Generation == id.OwnerGeneration;
             if (id.OwnerGeneration > 0 && !stamps)
             {
                 if (await StoredActivations.ReadAsync(area, host) is not { IsReadable: true } map)

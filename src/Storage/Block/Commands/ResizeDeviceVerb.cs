@@ -35,7 +35,7 @@ static class ResizeDeviceVerb
             else
             {
                 await using var node = TokenClient.OfUser(target.Url!);
-                reply = await EarlierSpm.AskAsync(node, new ResizeDevicesRequest(), stop);
+                reply = await node.AskAsync(new ResizeDevicesRequest(), null, stop);
             }
             if (parsed.GetValue(json))
             {

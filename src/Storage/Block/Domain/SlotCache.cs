@@ -45,7 +45,7 @@ sealed class SlotCache(PoolDomain domain)
         return slots;
     }
 
-    /// <returns>Null if the last SPM announces no changes: it is interim, is an earlier release, or is another program.</returns>
+    /// <returns>Null if the last SPM announces no changes: it is interim, or is another program.</returns>
     async Task<SlotChanges?> ReadChangesAsync(VolumeGroup group)
     {
         var sector = new byte[domain.SectorSize];

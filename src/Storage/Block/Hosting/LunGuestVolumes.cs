@@ -6,13 +6,18 @@ namespace OvirtSpm.Storage.Block.Hosting;
 /// <summary>Reads and writes guest volumes on a LUN. They never get a socket or a device that another program could open (H9).</summary>
 sealed class LunGuestVolumes(PoolDomain domain, Membership membership, ActivationMaps maps, TimeProvider clock) : IGuestVolumes
 {
-    readonly GuestRecordCache records = new(domain, maps, (volume, view) => TableOf(domain, volume, view));
-
-    public Task<IReadOnlyDictionary<Guid, GuestRecord>> ScanAsync(IReadOnlyList<VolumeInfo> volumes) => records.ScanAsync(volumes);
+    public async Task<IReadOnlyDictionary<Guid, GuestRecord>> ScanAsync(IReadOnlyList<VolumeInfo> volumes)
+    {
+        var before = await LunReader.ViewAsync(domain);
+        var records = await RecordScan.ReadAsync(volumes, volume => GuestRecord.ReadAsync(TableOf(domain, volume, before)));
+        // Nothing has kept the extents from being freed and given to a disk during the reads.
+        var after = await LunReader.ViewAsync(domain);
+        return volumes.Where(volume => records.ContainsKey(volume.Uuid) && IsInPlace(volume, before, after))
+            .ToDictionary(volume => volume.Uuid, volume => records[volume.Uuid]);
+    }
 
     public async Task<T> ReadAsync<T>(VolumeInfo volume, Func<SegmentTable, Task<T>> read)
     {
-        records.Forget(volume);
         var table = await TableAsync(volume);
         var result = await read(table);
         // Nothing has kept the extents from being freed and given to a disk during the read.
@@ -45,6 +50,18 @@ sealed class LunGuestVolumes(PoolDomain domain, Membership membership, Activatio
             await maps.SetAsync(slot, ActivationMode.Inactive, generation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             maps.Release(slot);
+        }
+    }
+
+    bool IsInPlace(VolumeInfo volume, DomainView before, DomainView after)
+    {
+        try
+        {
+            return TableOf(domain, volume, before).IsPrefixOf(TableOf(domain, volume, after));
+        }
+        catch (Refusal)
+        {
+            return false;
         }
     }
 

@@ -89,13 +89,6 @@ sealed class VolumeGrowth(
             var objection = route is LeaderRoute.There ? await ObjectionAsync(volume, reply) : null;
             return (objection ?? await LoadAsync(volume, absoluteBytes, reply)) is { } refusal ? (null, refusal) : (reply, null);
         }
-        catch (Refusal capped)
-            when (capped.Code == RefusalCode.Invalid && !byOperator && absoluteBytes > volumes.Find(volume)?.NominalBytes)
-        {
-            return (null, Refusal.NoSpace(
-                "its image is fragmented, and the SPM runs an earlier release, which does not extend it beyond 1.1 times its virtual "
-                + "size. Upgrade the SPM's host, or stop its node so that an upgraded host takes over."));
-        }
         catch (Refusal refusal)
         {
             return (null, refusal.TransportError is { } why && route is LeaderRoute.There { Silence: { } spm }

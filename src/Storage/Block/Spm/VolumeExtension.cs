@@ -54,28 +54,7 @@ sealed class VolumeExtension(
         var reply = await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
             use, Answer(volume, id), reached);
-        if (reply.AllocatedBytes > DomainView.NominalBytes(volume, extent) && !slot.IsFlat())
-        {
-            await RefuseEarlierReadersAsync(volume, request.HostId);
-        }
         return reply with { MaximumBytes = Math.Max(reply.MaximumBytes, reply.AllocatedBytes) };
-    }
-
-    /// <summary>
-    /// R45: fails if an earlier release has the volume active: a guest migrating there would read zeros past its device's end.
-    /// </summary>
-    /// <remarks>Checked after the commit: a host that activates the volume later sees the new size (R10).</remarks>
-    async Task RefuseEarlierReadersAsync(VolumeInfo volume, int? writer)
-    {
-        var users = (await maps.ReadAllAsync()).UsersOf(volume.Tags.Slot!.Value);
-        foreach (var reader in users.Where(user => user.Use == SlotUse.ReadOnly && user.Host != writer))
-        {
-            if ((await new MemberRecordStore(term.Domain).ReadUpToAsync(reader.Host))[reader.Host - 1].Newest?.MapsOversized != true)
-            {
-                throw Refusal.NoSpace($"volume {volume.Name} is fragmented, and cannot use more space while it is active on host id "
-                    + $"{reader.Host}, which runs an earlier release. Cancel its migration, or deactivate it there.");
-            }
-        }
     }
 
     /// <summary>Called with the bytes allocated to a running guest, for the free space forecast.</summary>

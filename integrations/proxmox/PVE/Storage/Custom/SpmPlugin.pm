@@ -106,7 +106,7 @@ sub alloc_image {
     $node->fail($NEEDS_DEVICE) if $is_raw_tpm || $format eq 'subvol' || (_guest($vmid)->{type} // '') eq 'lxc';
     $node->fail("the format '$format' is not supported. Use qcow2.") if $format !~ /\A(?:qcow2|raw)\z/;
     $name = $class->_new_name($storeid, $scfg, $vmid, $format, $name);
-    my $volume = $node->call(POST => 'volumes', {
+    $node->call(POST => 'volumes', {
         volume => PVE::Tools::file_read_firstline('/proc/sys/kernel/random/uuid'),
         alias => $name,
         virtualSizeBytes => int($kib * 1024),
@@ -115,10 +115,7 @@ sub alloc_image {
         unique => JSON::XS::true,
         flat => JSON::XS::true,
     });
-    return $name if $volume->{flat};
-    $node->call(DELETE => "volumes/$volume->{volume}");
-    my @spm = map { "'$_->{name}'" } grep { $_->{role} eq 'spm' } @{ $node->call(GET => 'hosts') };
-    return $node->fail("the SPM @spm runs an earlier release of ovirt-spm. Upgrade all hosts first.");
+    return $name;
 }
 
 sub free_image {

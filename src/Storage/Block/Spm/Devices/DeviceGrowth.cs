@@ -8,7 +8,6 @@ sealed class DeviceGrowth(SpmTerm term, HostViews hosts)
     public async Task<IReadOnlyList<ResizeDeviceReply>> RunAsync()
     {
         var (domain, before) = (term.Domain, term.Worker.Current);
-        await ReleaseGate.RequireAsync(domain, What);
         var views = await hosts.OfHoldersAsync(What);
         var grown = await PrepareAsync(domain.Lun, domain, before);
         foreach (var (pv, view) in before.PhysicalVolumes.SelectMany(_ => views, (pv, view) => (pv, view)))

@@ -40,7 +40,6 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
         var pv = Find(request.Device);
         var path = Devices.PathOf(pv);
         var what = $"{path} was not removed";
-        await ReleaseGate.RequireAsync(term.Domain, what);
         if (UsedBytes(pv) is > 0 and var used)
         {
             throw Refusal.Conflict($"{what}: volumes use {SizeText.Format(used)} of it. Run 'spm domain drain-device' first.");
@@ -63,7 +62,6 @@ sealed class DeviceRetirement(SpmTerm term, HostViews hosts, VolumeRelocation re
     /// </summary>
     async Task PrepareAsync(PhysicalVolume pv, string what)
     {
-        await ReleaseGate.RequireAsync(term.Domain, what);
         if (UsedBytes(pv) > 0)
         {
             Devices.RequirePath(pv, what);

@@ -9,12 +9,12 @@ delegate Task<DeviceViewReply> AskForView(string? url, DeviceViewRequest request
 /// <param name="ask">Null for an offline command, which reaches no node.</param>
 sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps maps, AskForView? ask)
 {
-    /// <summary>Queries the running hosts whose release can report a view. No safety rule depends on this list.</summary>
+    /// <summary>Queries the running hosts. No safety rule depends on this list.</summary>
     public async Task<IReadOnlyList<DeviceView>> OfRunningAsync(DeviceViewRequest request, string what)
     {
         var members = await new MemberRecordStore(domain).ReadUpToAsync(SpmLayout.Hosts);
         var running = (await HostWatch.HeldAsync(domain)).Where(holder => !IsFenced(holder)).Select(holder => holder.HostId).Where(host =>
-            ask is not null && members.ElementAtOrDefault(host - 1).Newest is { FollowsStorageChanges: true, IsClosed: false }
+            ask is not null && members.ElementAtOrDefault(host - 1).Newest is { IsClosed: false }
             && membership.Keeper?.Hosts.Find(host)?.State != HostState.Dead);
         return await AskAsync(running.Select(host => (host, 0ul)), request, what);
     }
@@ -53,9 +53,7 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         var view = await AskAsync(host, generation: 0, new DeviceViewRequest { Shorten = limit }, what);
         if (view.Reply.IsShortened != true)
         {
-            throw Refusal.Conflict(view.Reply.IsShortened is null
-                ? $"{what}: it is active on {view.Host}, which runs an earlier release. Upgrade that host, or stop the guest."
-                : $"{what}: its use on {view.Host} has changed in the meantime. Try again.");
+            throw Refusal.Conflict($"{what}: its use on {view.Host} has changed in the meantime. Try again.");
         }
     }
 

@@ -54,7 +54,6 @@ sealed class VolumeRelocation(SpmTerm term, ActivationMaps maps, ImageWork work,
                 await ExtentCopy.RunAsync(
                     volume.Name, (offset, into) => source.Device.ReadAsync(source.DeviceOffsetBytes + offset, into).AsTask(),
                     [devices.Segment(volume.Name, target[0])], term.Fence.MayWrite, _ => { }, CancellationToken.None);
-                await ReleaseGate.RequireAsync(term.Domain, what);
                 if (!isHeld && (!IsFrozen(volume) || await IsWrittenAsync(volume)))
                 {
                     throw Refusal.Conflict($"{what}: it has become writable in the meantime; try again.");

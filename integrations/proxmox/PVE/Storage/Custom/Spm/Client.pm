@@ -94,12 +94,12 @@ sub _parse {
     my ($self, $response) = @_;
     my ($status, $body) = $response =~ m{\AHTTP/1\.\d (\d{3}) .*?\r\n\r\n(.*)\z}s;
     if (($status // 0) == 307) {
-        return (undef, { code => 'NotLeader', error => "the SPM is still starting, or runs an earlier release. See 'spm host list'." });
+        return (undef, { code => 'NotLeader', error => "the SPM is still starting. See 'spm host list'." });
     }
     my $reply = eval { JSON::XS::decode_json($body // '') };
     return ($reply, undef) if ref $reply && $status < 300;
     return (undef, $reply) if ref $reply eq 'HASH' && $reply->{code} && $reply->{error};
-    return $self->fail("no valid reply from $self->{socket}: the node has stopped, or runs an earlier release. See 'spm status'.");
+    return $self->fail("no valid reply from $self->{socket}: the node has stopped. See 'spm status'.");
 }
 
 1;

@@ -244,11 +244,6 @@ internal sealed partial class TailedVolume : IMappedVolume
         {
             Ended("grown");
             FailStrayReads(now);
-            if (_stack.SizeBytes < SizeBytes && !_stack.IsStandby && _reshapingSince is null)
-            {
-                // R45: the maps of an earlier release end at the nominal size.
-                _stack.SetAccess(_stack.IsReadOnly, SizeBytes);
-            }
         }
         else if (_waitingSince is null)
         {
