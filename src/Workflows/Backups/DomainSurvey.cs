@@ -1,3 +1,5 @@
+using OvirtSpm.Workflows.Domains;
+
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>What a backup knows about one domain when it starts.</summary>
@@ -16,8 +18,10 @@ sealed record DomainSurvey(
     {
         await using var node = context.Connect(domain.Url);
         var status = await node.StatusAsync();
-        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest()));
-        var hosts = (await node.HostsAsync()).Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
+        var volumes = await node.AskAsync(new ListVolumesRequest());
+        var members = await node.HostsAsync();
+        var disks = DiskSummary.Of(DeadUsers.Remove(volumes, status, members));
+        var hosts = members.Where(host => host.State is "live" or "unknown").Select(host => host.Name).ToHashSet();
         await node.OnAsync(on);
         var survey = new DomainSurvey(domain, status, disks, await node.GuestsAsync(), hosts, []);
         try

@@ -17,8 +17,9 @@ sealed record RestoreTarget(DomainPlace? Place, string? Url, bool Wait, DomainRe
     public static async Task<RestoreTarget> ReadAsync(WorkflowContext context, DomainPlace? place, string? url, bool wait)
     {
         await using var pool = place?.OpenReader() ?? context.Connect(url!);
-        return new(place, url, wait, await pool.AskAsync(new GetDomainRequest()),
-            [.. (await pool.AskAsync(new ListVolumesRequest())).Where(volume => volume.State != "initializing")]);
+        var domain = await pool.AskAsync(new GetDomainRequest());
+        var volumes = await DeadUsers.RemoveAsync(pool, await pool.AskAsync(new ListVolumesRequest()));
+        return new(place, url, wait, domain, [.. volumes.Where(volume => volume.State != "initializing")]);
     }
 
     /// <summary>The host's attached domains, except for the one that the user has chosen.</summary>

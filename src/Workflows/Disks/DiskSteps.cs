@@ -1,5 +1,6 @@
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.VolumeOps.Live;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Disks;
 
@@ -104,7 +105,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
             return await ChooseAsync(
                 top.Volume, asked.Request!, new GuestWork.Resize(asked.SizeBytes), () => new VolumeChange.Resize(asked.SizeBytes));
         }
-        if (DiskSummary.HostsOf(top) is [var host, ..])
+        if (DiskSummary.HostsOf((await DeadUsers.RemoveAsync(pool, [top]))[0]) is [var host, ..])
         {
             throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest. "
                 + "If the disk does not use QEMU's own LUKS encryption (libvirt's <encryption>), which rules out snapshots, you can "
@@ -140,7 +141,8 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
     }
 
     /// <summary>
-    /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name.
+    /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name. If the
+    /// id was used before, the SPM answers with that outcome.
     /// </summary>
     async Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked)
     {

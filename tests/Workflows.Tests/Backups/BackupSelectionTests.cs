@@ -35,9 +35,9 @@ public sealed class BackupSelectionTests
         {
             "template" => db with { Role = "template", Part = VolumePart.Template },
             "tree" => db with { Format = "tree" },
-            "written here" => db with { ActiveOn = [Here] },
-            "waits for its LUN" => db with { ActiveOn = [$"{Here} (host id 1)"] },
-            "active elsewhere" or "active elsewhere and late" => db with { ActiveOn = [$"{Other} (host id 2)"] },
+            "written here" => ActiveOn(db, Here, 1),
+            "waits for its LUN" => ActiveOn(db, Here, 1),
+            "active elsewhere" or "active elsewhere and late" => ActiveOn(db, Other, 2),
             "renamed and snapshotted" => db with { Alias = "shop", Volume = Id(50) },
             _ => db,
         };
@@ -177,8 +177,25 @@ public sealed class BackupSelectionTests
     [InlineData("typo", "has no guest 'typo'")]
     public void A_guest_that_is_unknown_or_runs_elsewhere_is_refused(string name, string expected)
     {
-        var domain = Survey("main", db with { ActiveOn = [Other] }) with { Guests = [Guest(1, "vm", db)] };
+        var domain = Survey("main", ActiveOn(db, Other, 2)) with { Guests = [Guest(1, "vm", db)] };
 
         Assert.Contains(expected, Assert.Throws<Refusal>(() => BackupSelection.OfGuest([domain], name)).Message);
     }
+
+    [Theory]
+    [InlineData("file", "dead", true)]
+    [InlineData("file", "free", false)]
+    [InlineData("block", "dead", false)]
+    public void F2_only_in_a_directory_does_the_disk_of_a_dead_host_count_as_stopped(string kind, string state, bool isStopped)
+    {
+        var status = Survey("main", db).Status with { Kind = kind };
+        HostReply[] hosts = [new(2, Other, state, 1, "url", "hsm", 600, null, "1.5.0", 0, Maintenance: false)];
+
+        var disk = Assert.Single(OvirtSpm.Workflows.Domains.DeadUsers.Remove([ActiveOn(db, Other, 2)], status, hosts));
+
+        Assert.Equal((isStopped, isStopped), (disk.ActiveOn is [], DiskSummary.HostsOf(disk) is []));
+    }
+
+    static VolumeReply ActiveOn(VolumeReply volume, string host, int hostId) =>
+        volume with { ActiveOn = [$"{host} (host id {hostId})"], ActiveHosts = [new(host, hostId, ActiveHost.Write)] };
 }
