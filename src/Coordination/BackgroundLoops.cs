@@ -3,6 +3,9 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Coordination;
 
+/// <summary>A service of a node, which runs in these loops until it is stopped.</summary>
+delegate Task PeriodicService(BackgroundLoops loops, CancellationToken stop);
+
 /// <summary>Runs the periodic services of a node or gateway. A failure that lasts is logged once, and is a warning until it ends.</summary>
 sealed class BackgroundLoops(TimeProvider clock, ILogger log)
 {

@@ -25,7 +25,8 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
     /// <exception cref="Refusal">The directory cannot be opened, or its file system is not mounted.</exception>
     public static ShareMount Of(string directory)
     {
-        var mount = Of(RealPath.OfDirectory(directory), File.ReadLines("/proc/self/mountinfo"), File.Exists("/etc/fstab") ? File.ReadLines("/etc/fstab") : []);
+        var mount = Of(RealPath.OfDirectory(directory), File.ReadLines("/proc/self/mountinfo"),
+            File.Exists("/etc/fstab") ? File.ReadLines("/etc/fstab") : []);
         return mount.IsNfs && File.Exists(LostLocks) && File.ReadAllText(LostLocks).Trim() is not ("N" or "0") ? mount with { Options = [.. mount.Options, "recover_lost_locks"] } : mount;
     }
 

@@ -37,7 +37,7 @@ sealed class RequestMemory(IRequestLog log)
         {
             return isStrict ? throw RequestDeduplicator.Malformed() : act();
         }
-        if (IsCompared(id))
+        if (IsCompared(id, request, target))
         {
             Bind(id, VolumeLevel, digests);
         }
@@ -110,9 +110,14 @@ sealed class RequestMemory(IRequestLog log)
     /// <summary>A guest's task for a request has this operation number, so the SPM can record it without knowing the request id.</summary>
     static RequestId OperationKey(string text) => RequestId.OfOperation(RequestId.OperationOf(RequestId.UuidOf(text)));
 
-    bool IsCompared(RequestId id)
+    bool IsCompared(RequestId id, IPoolRequest request, Guid target)
     {
         var known = log.Find(id);
+        // A node that finds no disk with the name asks for the outcome of the deletion by repeating it for a random UUID.
+        if (known.Answer is not null && target == Guid.Empty && request is DeleteVolumeRequest asked && Guid.TryParse(asked.Volume, out _))
+        {
+            return false;
+        }
         // The caller of an interrupted request needs to learn that first, even if its names resolve differently by now.
         return known is not ({ IsOpen: true } or { Answer.Outcome: OperationOutcome.Undone }) || Deduplicator.IsRunning(id);
     }

@@ -30,7 +30,8 @@ public class SuperblockTests
     [InlineData(2)]
     public void The_pool_version_is_the_version_of_the_sector(int version)
     {
-        Assert.Equal(RecordError.None, Superblock.TryParse(Resealed(Sector(512), bytes => bytes[8] = (byte)version), Domain, out var parsed));
+        Assert.Equal(
+            RecordError.None, Superblock.TryParse(Resealed(Sector(512), bytes => bytes[8] = (byte)version), Domain, out var parsed));
         var again = new byte[512];
         parsed!.Format(again);
         Assert.Equal((version, version), (parsed.Version, (int)again[8]));

@@ -201,15 +201,6 @@ public sealed class DefinitionTests : IDisposable
     }
 
     [Fact]
-    public void R41_no_guest_is_registered_beside_an_earlier_release()
-    {
-        Announce(A, keepsGuests: true);
-        Announce(B, keepsGuests: false);
-        Assert.Contains("earlier release", Assert.Throws<Refusal>(() => Step(A, DefinitionAction.Register, Xml())).Message);
-        Assert.Empty(world.Await(A.CallAsync(node => node.Definitions!.ListAsync())));
-    }
-
-    [Fact]
     public void A_definition_that_is_leaving_the_domain_starts_no_guest()
     {
         Register("first");
@@ -250,18 +241,8 @@ public sealed class DefinitionTests : IDisposable
         }
     }
 
-    void Announce(GuestHost host, bool keepsGuests) => world.Await(host.CallAsync(async _ =>
-    {
-        var (member, id) = (host.Attachments!.Host.Membership, host.Attachments.Host.Id);
-        await new MemberRecordStore(member.ControlArea).PublishAsync(id, sequence => new MemberRecord(
-            member.ControlArea.Superblock.Pool, id, member.Generation, sequence, member.Identity.MachineId, new string('A', 64), "", 0,
-            FollowsStorageChanges: true) { KeepsGuests = keepsGuests });
-        return id;
-    }));
-
     void Register(string firmware)
     {
-        Array.ForEach(world.Hosts, host => Announce(host, keepsGuests: true));
         SetFirmware(A, firmware);
         Step(A, DefinitionAction.Register, Xml());
     }

@@ -120,11 +120,6 @@ public sealed class DeletedBranchTests
 
         Assert.Equal(swapped[1], Find(completed, swapped));
         Assert.Null(Find(record, swapped));
-
-        // Beside version 1.1.0, the record cannot get the id yet.
-        VolumeInfo[] labeled = [Volume(1, 0, "db", 1), Volume(2, 0, "today", 2)];
-        RegisteredSource.MarkAsBranch(record);
-        Assert.Equal(labeled[1], Find(record, labeled));
     }
 
     static VolumeInfo? Find(DomainDisk registered, VolumeInfo[] all) => Resolve(ImageReference.Of(registered)!, all);

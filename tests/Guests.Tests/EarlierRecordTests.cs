@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
@@ -15,26 +14,6 @@ namespace OvirtSpm.Guests.Tests;
 
 public sealed class EarlierRecordTests
 {
-    [Fact]
-    public async Task Beside_an_earlier_release_a_record_keeps_naming_a_branch_by_its_alias_and_its_guest_starts()
-    {
-        using var site = new GuestSite();
-        var branch = await RegisterOnBranchAsync(site);
-        site.Announce(site.World.Source, knowsRollbacks: false);
-
-        site.Wait(35);
-        site.Start(site.World.Spm);
-
-        Assert.True(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
-        Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
-        Assert.Equal([Upgrade.Records.Describe()], PendingUpgradesOf(site));
-
-        site.Announce(site.World.Source);
-        site.Wait(35);
-
-        Assert.Null(PendingUpgradesOf(site));
-    }
-
     [Fact]
     public async Task A_node_records_the_id_under_the_same_revision_so_that_the_guest_keeps_its_disk_when_names_are_swapped()
     {
@@ -52,6 +31,21 @@ public sealed class EarlierRecordTests
 
         Assert.Equal(branch, Assert.Single(site.Stored()!.RunDisks!));
         Assert.Equal(revision, site.Stored()!.Revision);
+    }
+
+    [Fact]
+    public async Task A_conversion_that_is_done_is_repeated_after_a_restore()
+    {
+        using var site = new GuestSite();
+        var progress = site.World.Spm.Attachments!.Host.Upgrades;
+        progress.Complete(Upgrade.Records);
+
+        await RegisterOnBranchAsync(site);
+
+        Assert.False(progress.IsDone(Upgrade.Records));
+        site.Wait(65);
+        Assert.False(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
+        Assert.True(progress.IsDone(Upgrade.Records));
     }
 
     [Fact]
@@ -75,25 +69,6 @@ public sealed class EarlierRecordTests
 
         Assert.Contains("logs@monday@@", site.Stored()!.Xml);
         Assert.Equal(top.Image, $"{ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[2])?.Id}");
-    }
-
-    [Fact]
-    public async Task An_attachment_that_has_its_top_volume_as_its_id_gets_the_id_of_the_disk()
-    {
-        using var site = new GuestSite();
-        await RegisterOnBranchAsync(site);
-        var host = site.World.Spm;
-        var top = site.World.Await(host.CallAsync(node => node.AskAsync(new ListVolumesRequest()))).Single(one => one.Alias == "shop");
-        var (disks, uuid) = (host.Attachments!, Guid.Parse(top.Volume));
-        disks.List.Put(new Attachment(uuid, uuid, "", AttachmentState.Writer));
-
-        var after = site.World.Await(host.CallAsync(async _ =>
-        {
-            Assert.True(await FormerDiskIds.ReplaceAsync(disks));
-            return disks.List.All;
-        }));
-
-        Assert.Equal(top.Image, $"{Assert.Single(after).Disk}");
     }
 
     /// <remarks>The guest was saved at the time 50. The entry under the disk's id always has version 1 of the lower layer.</remarks>
@@ -150,6 +125,7 @@ public sealed class EarlierRecordTests
         var converted = site.World.Await(host.CallAsync(async _ =>
         {
             var live = host.Attachments!.Host;
+            live.Upgrades.Repeat(Upgrade.Saves);
             await new FormerSaves(live, TestVolumes.PoolDisks, new SavedGuests(live, host.SavedFolder)).ConvertAllAsync();
             return File.ReadAllText(file);
         }));
@@ -176,9 +152,6 @@ public sealed class EarlierRecordTests
 
         Assert.Equal(savedTop, save.DisksIn([overlay, parent]).FindDisk(overlay.Slot.Image)?.Alias);
     }
-
-    static IReadOnlyList<string>? PendingUpgradesOf(GuestSite site) =>
-        site.World.Await(site.World.Spm.CallAsync(node => Task.FromResult(node.Status()))).PendingUpgrades;
 
     /// <returns>The branch's id.</returns>
     static async Task<Guid> RegisterOnBranchAsync(GuestSite site)

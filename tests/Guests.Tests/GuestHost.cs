@@ -325,7 +325,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             _ => Qemu!, new TaskNotes(directory, node.Log), node.Clock, node.Log)
         {
             Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
-            Libvirt = Libvirt, Loops = node.Loops,
+            Libvirt = Libvirt, Loops = node.Loops, Upgrades = new Upgrades.UpgradeProgress($"{directory}/upgrades"),
         };
         var tasks = new GuestTasks(live, _ => false, ended => world.After(0, () =>
         {

@@ -416,15 +416,6 @@ public sealed class GuestRuleTests : IDisposable
         Assert.Single(DefinedOn(B)!.Root.Descendants("encryption"));
     }
 
-    [Fact]
-    public void R41_a_rollback_is_refused_while_a_host_would_take_it_for_a_move()
-    {
-        site.Announce(B, knowsRollbacks: false);
-        var begin = new DefinitionStep(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data);
-        Assert.Contains("earlier release", Assert.Throws<Refusal>(() => site.Step(A, begin)).Message);
-        Assert.False(site.Stored()!.IsMoving);
-    }
-
     static void AssertFirmware(GuestHost host, string? nvram, string? tpm) =>
         Assert.Equal((nvram, tpm), (FirmwareOf(host)[0], FirmwareOf(host)[1]));
 

@@ -18,13 +18,12 @@ public sealed class RecordScanTests
     List<VolumeInfo> guests = [];
 
     [Fact]
-    public async Task H18_a_guest_costs_two_requests_once_and_none_while_nothing_changes()
+    public async Task H18_a_guest_costs_two_requests()
     {
         var few = await CountRequestsAsync(guestCount: 3);
         var many = await CountRequestsAsync(guestCount: 30);
 
-        Assert.Equal(few.First + 2 * 27, many.First);
-        Assert.Equal(few.Later, many.Later);
+        Assert.Equal(few + 2 * 27, many);
     }
 
     [Fact]
@@ -60,15 +59,13 @@ public sealed class RecordScanTests
 
     async Task<string> ScanRevisionAsync() => (await reader.ScanAsync(guests))[guests[0].Uuid].Revision;
 
-    async Task<(int First, int Later)> CountRequestsAsync(int guestCount)
+    async Task<int> CountRequestsAsync(int guestCount)
     {
         var lun = await StartAsync(guestCount);
         var requests = 0;
         lun.BeforeRead = _ => requests++;
         Assert.Equal(guestCount, (await reader.ScanAsync(guests)).Count);
-        var first = requests;
-        Assert.Equal(guestCount, (await reader.ScanAsync(guests)).Count);
-        return (first, requests - first);
+        return requests;
     }
 
     /// <returns>The LUN as the reading host has opened it.</returns>

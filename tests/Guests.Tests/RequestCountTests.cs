@@ -1,9 +1,9 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Health;
 using OvirtSpm.Linux;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;

@@ -42,7 +42,8 @@ public sealed class SharedSourcesTests
     static async Task<string?> FindAsync(OtherDomains round, string guest)
     {
         string? found = null;
-        await round.QueryAsync(node => node.SourcesAsync(guest), (_, disks) => (found = disks is [var disk] ? disk.Portable : null) is not null);
+        await round.QueryAsync(
+            node => node.SourcesAsync(guest), (_, disks) => (found = disks is [var disk] ? disk.Portable : null) is not null);
         return found;
     }
 

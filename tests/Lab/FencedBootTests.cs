@@ -3,14 +3,15 @@ using OvirtSpm.Tools.Demo;
 
 namespace OvirtSpm.Lab;
 
-/// <summary>A virtual host is suspended, its agent calls it off, and it resumes. The SPM is not emulated, so that it can run the agent.</summary>
+/// <summary>A virtual host is suspended, its agent calls it off, and it resumes. The SPM is not emulated.</summary>
 [Trait("suite", "lab-maps")]
 public sealed class FencedBootTests
 {
     /// <summary>The host must return within 8 T, although the fence takes 3 T.</summary>
     private const int IoTimeout = 5;
 
-    private static readonly string Url = $"http://{LabHost.AddressOf(1)}:{LabNode.Port}", Spm = Path.Combine(AppContext.BaseDirectory, "spm");
+    private static readonly string Url = $"http://{LabHost.AddressOf(1)}:{LabNode.Port}";
+    private static readonly string Spm = Path.Combine(AppContext.BaseDirectory, "spm");
 
     [Fact]
     public async Task R40_a_fenced_boot_that_resumes_cannot_write_through_its_open_map()
@@ -28,7 +29,8 @@ public sealed class FencedBootTests
             ip address add {{LabHost.AddressOf(1)}}/24 dev lab
             {{Spm}} domain create --domain {{run.At("lun")}} --io-timeout {{IoTimeout}} --watchdog-timeout 0
             umask 077; mkdir {{run.At("fence")}}; echo agent={{run.At("agent")}} >{{run.At("fence/host2")}}
-            printf '%s\n' '#!/bin/sh' 'action=$(sed -n s/^action=//p); echo $action >>$0.log; [ $action != status ] || exit 2' >{{run.At("agent")}}
+            printf '%s\n' '#!/bin/sh' 'action=$(sed -n s/^action=//p); echo $action >>$0.log; [ $action != status ] || exit 2' \
+                >{{run.At("agent")}}
             chmod 700 {{run.At("agent")}}
             echo '{"lun": "{{run.At("lun")}}", "fenceDirectory": "{{run.At("fence")}}", "messages": "http"}' >{{run.At("node.json")}}
             """);

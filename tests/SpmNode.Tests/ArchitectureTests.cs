@@ -14,8 +14,8 @@ public partial class ArchitectureTests
     /// From the bottom up: a project refers only to projects in the levels before its own.
     static readonly string[][] Projects =
     [
-        Libraries, ["Contracts"], ["Coordination"], ["VolumeOps"], ["DataPath", "Api"], ["Linux"], ["Qemu", "Guests"], ["Node"],
-        ["Terminal", "Workflows", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
+        Libraries, ["Contracts"], ["Coordination"], ["VolumeOps"], ["Health"], ["DataPath", "Api"], ["Linux"], ["Qemu", "Guests"],
+        ["Node"], ["Terminal", "Workflows", "Storage/Local"], Kinds, ["Tools"], ["SpmNode"],
     ];
 
     /// Each of these is one protocol, state machine or interface, whose parts share their state.
@@ -34,7 +34,7 @@ public partial class ArchitectureTests
         "src/Storage/Block/Activation/Mapped/", "src/Storage/Block/Hosting/", "src/Storage/Block/Kernel/", "src/Storage/Block/Setup/",
         "src/Storage/Files/DirectoryKind.cs", "src/Storage/Files/Hosting/", "src/Storage/Files/Kernel/", "src/Storage/Local/Hosting/",
         "src/Storage/Local/Kernel/", "src/Storage/Btrfs/", "src/Storage/LvmThin/",
-        "src/Workflows/Backups/", "src/Workflows/Imports/", "src/Qemu/",
+        "src/Workflows/Backups/", "src/Workflows/Imports/", "src/Workflows/Ovirt/", "src/Qemu/",
     ];
 
     /// The messages between hosts and the event log; everything else reaches them through a port.
@@ -91,12 +91,12 @@ public partial class ArchitectureTests
 
     /// <param name="folders">From the bottom up.</param>
     [Theory]
-    [InlineData("Api", "Health Web Http Client Tasks Channels")]
+    [InlineData("Api", "Web Http Client Tasks Channels")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
-    [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts")]
+    [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts Ovirt")]
     // The node and the gateway run the first three, so they cannot use a command or its routing.
-    [InlineData("SpmNode", "Settings Gateway Composition Domains Manual Setup Ovirt GuestCommands Cli")]
+    [InlineData("SpmNode", "Settings Gateway Composition Domains Manual Setup GuestCommands Cli")]
     public void A_folder_uses_only_folders_below_it(string project, string folders)
     {
         var order = folders.Split(' ');

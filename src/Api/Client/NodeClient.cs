@@ -59,7 +59,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
                 + $"this program. Upgrade that pool to {Builds.Previous} first.");
         }
 
-        static bool IsTooOld(HostReply host) => host is { State: "live", Kind: "node", Build: { } build } && Builds.PoolVersionOf(build) == 0;
+        static bool IsTooOld(HostReply host) =>
+            host is { State: "live", Kind: "node", Build: { } build } && Builds.PoolVersionOf(build) == 0;
     }
 
     /// <summary>Directs all further requests to the node of a guest's task. A node forwards the requests for other tasks itself.</summary>

@@ -28,7 +28,10 @@ static class TokenClient
             && !NodeAddress.IsForOwnHostOnly(url);
         if (tokens.Count == 0 || !Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme == LocalSocket.Scheme)
         {
-            return new NodeClient(url, timeout, spm: spm, isForeign: isForeign) { WaitsForFailover = !isForeign, ComparesRelease = isRemote };
+            return new NodeClient(url, timeout, spm: spm, isForeign: isForeign)
+            {
+                WaitsForFailover = !isForeign, ComparesRelease = isRemote,
+            };
         }
         // Addresses are usually written with http://, and the same port serves HTTPS. No node listens on port 80, so use the default API
         // port.

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Coordination;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Http;
 

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Builder;
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Http;
 

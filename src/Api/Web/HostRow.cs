@@ -1,4 +1,4 @@
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
 

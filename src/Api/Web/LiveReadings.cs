@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
 

@@ -1,5 +1,5 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Coordination;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
 

@@ -94,6 +94,7 @@ sealed class DefinitionUpkeep(
         var spread = due.Where(guest => NeedsOtherDomains(guest, own)).ToList();
         var round = sources.ForRound(spread.Select(guest => guest.Definition));
         var formerRecords = host.Upgrades.IsDone(Upgrade.Records) || !host.Membership.IsValid ? null : new FormerRecords(store, round);
+        HashSet<string> examined = [];
         // Each guest takes its turn once its own domains have answered, so a domain that hangs delays no other guest.
         var turns = due.ExceptBy(spread.Select(guest => guest.Volume.Uuid), guest => guest.Volume.Uuid).Select(Task.FromResult)
             .Concat(spread.Select(guest => AwaitDomainsAsync(guest, all, round)));
@@ -105,12 +106,16 @@ sealed class DefinitionUpkeep(
             // Without its disks, it is unknown whether the record lacks anything.
             if (formerRecords is not null && !problems.ContainsKey((guest.Volume.Uuid, Publishing)))
             {
-                await TryAsync(guest, Completing, () => formerRecords.CompleteAsync(guest, all));
+                await TryAsync(guest, Completing, async () =>
+                {
+                    await formerRecords.CompleteAsync(guest, all);
+                    examined.Add(guest.Valid.Xml);
+                });
             }
             await TryCorrectErrorPolicyAsync(guest);
             await TryAsync(guest, Doubled, () => doubles.RecheckAsync(guest));
         }
-        if (formerRecords is not null && guests.TrueForAll(IsExamined))
+        if (formerRecords is not null && store.Seen.All(now => now.Record is { IsMoving: false } record && examined.Contains(record.Xml)))
         {
             host.Upgrades.Complete(Upgrade.Records);
         }
@@ -120,9 +125,6 @@ sealed class DefinitionUpkeep(
             await WithdrawAsync(name);
         }
     }
-
-    bool IsExamined(RegisteredGuest guest) => guest.Record is { IsMoving: false }
-        && !problems.ContainsKey((guest.Volume.Uuid, Publishing)) && !problems.ContainsKey((guest.Volume.Uuid, Completing));
 
     Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all, DiskSources from) => TryAsync(guest, Publishing, async () =>
     {

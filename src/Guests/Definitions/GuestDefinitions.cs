@@ -3,6 +3,7 @@ using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Upgrades;
 
 namespace OvirtSpm.Guests.Definitions;
 
@@ -211,7 +212,9 @@ sealed class GuestDefinitions : IGuestDefinitions
                 await Steps.Direct.FindAsync(registered.Name);
                 return new(registered);
             case DefinitionAction.Restore:
-                return await PublishAsync(await restoration.RestoreAsync(GuestArchive.Read(step.Data), notes), notes);
+                var restored = await restoration.RestoreAsync(GuestArchive.Read(step.Data), notes);
+                host.Upgrades.Repeat(Upgrade.Records);
+                return await PublishAsync(restored, notes);
             case DefinitionAction.Receive:
                 var record = GuestRecord.Parse(step.Data) ?? throw Refusal.Invalid("the data is not the record of a guest.");
                 return await PublishAsync(await restoration.ReceiveAsync(record));
@@ -326,6 +329,7 @@ sealed class GuestDefinitions : IGuestDefinitions
                 return new(notes.AddTo(guest.Describe()), guest.Record!.Format());
             case DefinitionAction.EndRollback:
                 guest = await restoration.EndRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
+                host.Upgrades.Repeat(Upgrade.Records);
                 return await PublishAsync(await runs.ResetAsync(guest, notes), notes);
             case DefinitionAction.Export:
                 return await export.ExportAsync(guest);

@@ -1,5 +1,5 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 

@@ -12,7 +12,7 @@ sealed record Upgrade(string Name, string Subject, string Precondition)
     /// <summary><see cref="FormerSources"/>.</summary>
     public static Upgrade Sources { get; } = new("sources", "the disk sources in libvirt's definitions", "libvirt accepts the changes");
 
-    /// <summary><see cref="FormerRecords"/>, while the registered definitions are published.</summary>
+    /// <summary><see cref="FormerRecords"/>, while the definitions are published. A restore from a backup repeats it.</summary>
     public static Upgrade Records { get; } = new("records", "the records of registered guests", "their disks are found");
 
     public string Describe() => $"{Subject} keep the form of version 1.1.0 until {Precondition}";

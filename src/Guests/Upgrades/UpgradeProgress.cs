@@ -17,6 +17,14 @@ sealed class UpgradeProgress(string folder)
         failed.TryRemove(upgrade, out _);
     }
 
+    public void Repeat(Upgrade upgrade)
+    {
+        if (IsDone(upgrade))
+        {
+            File.Delete(Path.Combine(folder, upgrade.Name));
+        }
+    }
+
     public void Fail(Upgrade upgrade) => failed[upgrade] = true;
 
     /// <returns>Null if nothing is pending.</returns>

@@ -24,6 +24,7 @@ sealed partial record FenceLeftover(string FilePath, bool HasOriginal)
         return hasOriginal || name.Groups["separator"].Value == "." ? new FenceLeftover(path, hasOriginal) : null;
     }
 
-    [GeneratedRegex($@"^(?:#(?<original>.+)#|(?<original>.+?)(?<separator>[-._ (]+){Mark}(?:{Mark}|[-._ :@()\dT])*)$", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        $@"^(?:#(?<original>.+)#|(?<original>.+?)(?<separator>[-._ (]+){Mark}(?:{Mark}|[-._ :@()\dT])*)$", RegexOptions.IgnoreCase)]
     private static partial Regex CopyName();
 }

@@ -39,7 +39,7 @@ interface IHostedPool : ITakeover
     /// <returns>False if the map could not be read.</returns>
     Task<bool> DropUnmarkedAsync();
 
-    /// <summary>R40: stops serving all volumes if this host's boot turns out to be fenced. Runs until then, or until it is stopped.</summary>
+    /// <summary>R40: stops serving all volumes if this host's boot turns out to be fenced. Runs until then, or until a stop.</summary>
     Task WatchForFenceAsync(CancellationToken stop) => Task.CompletedTask;
 
     /// <summary>Takes over the activations that the previous generation left. Called after the host id has been acquired.</summary>

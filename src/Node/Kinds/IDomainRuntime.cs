@@ -24,7 +24,7 @@ interface IDomainRuntime : IAsyncDisposable
     BackgroundLoops Loops { get; }
 
     /// <summary>Loops that run until <see cref="RunAsync"/> has returned.</summary>
-    IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background => [];
+    IReadOnlyList<PeriodicService> Background => [];
 
     /// <summary>Null where there are no other hosts.</summary>
     PoolPeers? Peers => null;

@@ -48,7 +48,7 @@ sealed record KindParts(IHostedPool Volumes, GuestService Guests, GrowthRefusals
     public SpaceMonitor? Space { get; init; }
 
     /// <summary>Loops that run until the node has stopped.</summary>
-    public IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background { get; init; } = [];
+    public IReadOnlyList<PeriodicService> Background { get; init; } = [];
 
     /// <summary>Completes with the reason if the node must stop with an error, so that its service starts it again.</summary>
     public Task<Refusal> MustRestart { get; init; } = new TaskCompletionSource<Refusal>().Task;

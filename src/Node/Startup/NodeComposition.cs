@@ -25,8 +25,8 @@ namespace OvirtSpm.Node.Startup;
 static class NodeComposition
 {
     /// <param name="kind">Adds what differs between the kinds of domain.</param>
-    public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background)
-        CreateNode(NodeServices services, IControlArea controlArea, Func<NodeParts, KindParts> kind)
+    public static (HostNode Node, NodeService Service, KindParts Kind, IReadOnlyList<PeriodicService> Background) CreateNode(
+        NodeServices services, IControlArea controlArea, Func<NodeParts, KindParts> kind)
     {
         var (options, address, metrics, page, log) =
             (services.Options, services.Address.Value, services.Metrics, services.Page, services.Log);
@@ -79,7 +79,7 @@ static class NodeComposition
                 parts.Delegated, new MemberClients(TimeSpan.FromMinutes(1), peers.Members, options.InsecureListen).At,
                 () => membership.Keeper?.Deadline.Holds() == true, ThisHost.BootClock),
         };
-        Func<BackgroundLoops, CancellationToken, Task>[] sleep = sleepWatch is null ? [] : [sleepWatch.RunAsync];
+        PeriodicService[] sleep = sleepWatch is null ? [] : [sleepWatch.RunAsync];
         return (node, service, parts,
             [.. parts.Background, .. sleep, (loops, stop) => peers.RunAsync(service, loops, stop), authority.RunAsync]);
     }

@@ -39,7 +39,7 @@ sealed class SharedRuntime : IDomainRuntime
 
     public BackgroundLoops Loops => node.Loops;
 
-    public IReadOnlyList<Func<BackgroundLoops, CancellationToken, Task>> Background { get; }
+    public IReadOnlyList<PeriodicService> Background { get; }
 
     /// <param name="area">Owned by the result.</param>
     public static async Task<SharedRuntime> CreateAsync(IControlArea area, Func<NodeParts, KindParts> parts, NodeServices services)

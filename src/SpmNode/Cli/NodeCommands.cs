@@ -1,6 +1,6 @@
 using System.CommandLine;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Health;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;

@@ -1,4 +1,4 @@
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;

@@ -33,7 +33,7 @@ public static class SpmCommand
         ["domain"] = DomainVerbs.Create,
         ["access"] = AccessVerbs.Create,
         ["libvirt"] = LibvirtVerbs.Create,
-        ["ovirt"] = Ovirt.OvirtVerbs.Create,
+        ["ovirt"] = GuestCommands.OvirtVerbs.Create,
         ["volume"] = VolumeVerbs.Create,
         ["lease"] = LeaseVerbs.Create,
         ["node"] = NodeCommands.CreateNode,

@@ -5,9 +5,9 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting.Systemd;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Channels;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
+using OvirtSpm.Health;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
@@ -124,9 +124,10 @@ static class NodeHost
         var health = new HealthWatch(
             new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
         metrics.Health = () => health.Last;
-        Func<BackgroundLoops, CancellationToken, Task>[] background =
+        PeriodicService[] background =
         [
-            .. domain.Background, health.RunAsync, (loops, ended) => service.RunAsync(domain.Service, loops, ended), IdleMemory.ReleaseAsync,
+            .. domain.Background, health.RunAsync, (loops, ended) => service.RunAsync(domain.Service, loops, ended),
+            IdleMemory.ReleaseAsync,
         ];
         using var lifetime = new NodeLifetime(
             () =>

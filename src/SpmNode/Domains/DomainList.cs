@@ -66,7 +66,8 @@ static class DomainList
             return ReportUnavailable(rows);
         }
         Print(rows);
-        foreach (var same in rows.Where(row => row.Status?.PoolVersion is not null).GroupBy(row => row.Status!.PoolVersion, row => row.Name))
+        var shared = rows.Where(row => row.Status?.PoolVersion is not null);
+        foreach (var same in shared.GroupBy(row => row.Status!.PoolVersion, row => row.Name))
         {
             Console.Out.WriteLine($"pool version ({string.Join(", ", same)}): {same.Key}");
         }

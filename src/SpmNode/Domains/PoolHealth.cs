@@ -1,4 +1,4 @@
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;

@@ -1,5 +1,5 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
+using OvirtSpm.Health;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Api.Tests.Health;

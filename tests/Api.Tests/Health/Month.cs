@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Guests;
+using OvirtSpm.Health;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps;

@@ -1,6 +1,6 @@
 using System.Reflection;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
+using OvirtSpm.Health;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.Tests.Doubles;
 
@@ -29,13 +29,13 @@ public sealed class ProblemListTests
             pool => pool[2].ClockAhead = TimeSpan.FromSeconds(4)),
         [ProblemCode.Versions] = new(Severity.Note, "h2", pool => pool[2].Build = "1.4.0", pool => pool[2].Build = "1.5.0"),
         [ProblemCode.SpaceForecast] = new(Severity.Note, null, pool => pool.Space = pool.Space with { SecondsToFull = 86400 },
-            pool => pool.Space = pool.Space with { PromisedBytes = 100 }),
+            pool => pool.Space = pool.Space with { SecondsToFull = null }),
         [ProblemCode.BackupFailed] = new(Severity.Warning, "h2", pool => pool[2].Runs.Add(Run(pool) with { Error = "not mounted" }),
             pool => pool[2].Runs[0] = Run(pool)),
         [ProblemCode.BackupOverdue] = new(Severity.Warning, "db", pool => pool[1].Backups.Add(TestPool.BackupOfDb(pool.Now.AddHours(-37))),
             pool => pool[2].Backups.Add(TestPool.BackupOfDb(pool.Now.AddHours(-35)))),
-        [ProblemCode.BackupMissing] = new(Severity.Warning, "vm", pool => pool[1].Backups.Add(new(new("other"), pool.Now)),
-            pool => pool[1].Runs.Add(Run(pool) with { Excluded = ["v*"] })),
+        [ProblemCode.BackupMissing] = new(Severity.Warning, "vm", BackUpAnotherDisk,
+            pool => pool[1].Runs[0] = Run(pool) with { Excluded = ["v*"] }),
         [ProblemCode.TaskStuck] = new(Severity.Warning, "db", pool => pool[2].Tasks.Add(Merge(pool.Now.AddMinutes(-31))),
             pool => pool[2].Tasks[0] = Merge(pool.Now.AddMinutes(-29))),
         [ProblemCode.Unchecked] = new(Severity.Unknown, "h2", pool => pool[2].Answers = false, pool => pool[2].Answers = true),
@@ -162,9 +162,12 @@ public sealed class ProblemListTests
     [Fact]
     public async Task A_paused_guest_has_one_entry_that_names_its_disk_and_its_cause_once()
     {
-        pool[2].Warnings.Add(
-            new(WarningReply.Bad, $"volume {TestPool.Db} cannot be extended: no room") { Code = ProblemCode.ExtendRefused });
-        pool[2].Warnings.Add(Paused("vm", $"because volume {TestPool.Db} is out of space: no room"));
+        pool[2].Warnings.Add(new(WarningReply.Bad, $"volume {TestPool.Db} cannot be extended: no room")
+        {
+            Code = ProblemCode.ExtendRefused, Volumes = [TestPool.Db], Cause = "no room",
+        });
+        var paused = Paused("vm", $"because volume {TestPool.Db} is out of space: no room");
+        pool[2].Warnings.Add(paused with { Volumes = [TestPool.Db], Cause = "no room" });
 
         var problem = Assert.Single((await pool.JudgeAsync()).Problems);
 
@@ -183,19 +186,6 @@ public sealed class ProblemListTests
 
         Assert.Equal([(ProblemCode.GuestPaused, "db"), (ProblemCode.Storage, null)],
             problems.Select(problem => (problem.Code, problem.Disks.SingleOrDefault())));
-    }
-
-    [Theory]
-    [InlineData("no watchdog: a write already queued when this host loses its lease may land late", ProblemCode.Watchdog)]
-    [InlineData("'h3' (host id 3) holds its host id, but this host cannot reach it over the network: check", ProblemCode.Unreachable)]
-    [InlineData("guest 'vm' is paused on a storage error", ProblemCode.GuestPaused)]
-    [InlineData("2 volumes on this host need space but cannot be extended: no room", ProblemCode.ExtendRefused)]
-    [InlineData("the pool is full: guests that need space will pause. Delete volumes or enlarge the pool", ProblemCode.Space)]
-    [InlineData("/dev/mapper/a: 1 of 2 paths failed (sdb)", ProblemCode.PathFailed)]
-    public async Task A_warning_without_a_code_gets_the_one_that_a_newer_node_would_send(string text, string code)
-    {
-        pool[2].Warnings.Add(new(WarningReply.Care, text));
-        Assert.Equal(code, Assert.Single((await pool.JudgeAsync()).Problems).Code);
     }
 
     [Fact]
@@ -265,17 +255,6 @@ public sealed class ProblemListTests
     }
 
     [Fact]
-    public async Task The_forecast_of_an_earlier_release_does_not_count_for_a_pool_that_cannot_fill()
-    {
-        pool.Space = pool.Space with { Level = "soon" };
-        pool[1].Warnings.Add(new(WarningReply.Care, "enough for about 57 minutes") { Code = ProblemCode.Space });
-        Assert.Equal(Severity.Warning, (await pool.JudgeAsync()).Verdict);
-
-        pool.Space = pool.Space with { PromisedBytes = 100 };
-        Assert.Empty((await pool.JudgeAsync()).Problems);
-    }
-
-    [Fact]
     public void A_starting_node_that_lists_no_hosts_yet_says_that_it_is_restarting()
     {
         (pool[2].Margin, pool[2].RestartingSeconds) = (0, 1);
@@ -313,13 +292,19 @@ public sealed class ProblemListTests
     }
 
     [Fact]
-    public async Task The_warning_of_an_earlier_release_counts_and_a_healthy_pool_lists_no_volumes()
+    public async Task A_warning_without_a_code_counts_and_a_healthy_pool_lists_no_volumes()
     {
         pool[2].Warnings.Add(new(WarningReply.Bad, "something"));
 
         var problem = Assert.Single((await pool.JudgeAsync()).Problems);
 
         Assert.Equal((ProblemCode.Node, Severity.Critical, 0), (problem.Code, problem.Severity, pool.VolumeListings));
+    }
+
+    static void BackUpAnotherDisk(TestPool pool)
+    {
+        pool[1].Backups.Add(new(new("other"), pool.Now));
+        pool[1].Runs.Add(Run(pool));
     }
 
     static WarningReply Paused(string guest, string why) =>

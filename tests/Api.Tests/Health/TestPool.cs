@@ -1,5 +1,5 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Tests.Health;
 
@@ -53,8 +53,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
         var status = new StatusReply(
             "domain", host.Id, host.Name, leads ? HostReport.Leading : "following", 1, 1, host.Margin, Leader, $"h{Leader}", null,
             1, 50, 10, 60,
-            "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Ranked: host.Warnings, Kind: Kind,
-            LeaderSilentSeconds: LeaderSilentSeconds)
+            "device", 162.5, 0, 0, 0, [], [], leads ? Space : null, Time: Now + host.ClockAhead, Kind: Kind,
+            Ranked: host.Warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node)), LeaderSilentSeconds: LeaderSilentSeconds)
         {
             RestartingSeconds = host.RestartingSeconds, JoinedSeconds = host.JoinedSeconds, VacantSeconds = VacantSeconds,
             PoolVersion = PoolVersion,
@@ -81,7 +81,7 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
             pool.VolumeListings++;
             await pool.DelayAsync(pool.ListingTakes);
             var tops = pool.Guests.ConvertAll(guest => guest.Top);
-            return [.. tops, tops[0] with { Volume = "v", Image = "other", Alias = null, ActiveOn = [] }];
+            return [.. tops, tops[0] with { Volume = "v", Image = "other", Alias = null, ActiveOn = [], ActiveHosts = null }];
         }
 
         public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => Task.FromResult(request.Choose(pool.Events));
@@ -106,7 +106,10 @@ sealed record TestGuest(string Name, string Disk, string Volume, string Image)
     public required int HostId { get; set; }
 
     public VolumeReply Top =>
-        new(Volume, Image, null, "leaf", Disk, "cow", "sparse", 1, 1, 1, 1, "ready", [$"h{HostId} (host id {HostId})"], []);
+        new(Volume, Image, null, "leaf", Disk, "cow", "sparse", 1, 1, 1, 1, "ready", [$"h{HostId} (host id {HostId})"], [])
+        {
+            Part = VolumePart.Top, ActiveHosts = [new($"h{HostId}", HostId, ActiveHost.Write)],
+        };
 }
 
 sealed class TestHost(int id)

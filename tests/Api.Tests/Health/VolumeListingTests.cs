@@ -1,4 +1,4 @@
-using OvirtSpm.Api.Health;
+using OvirtSpm.Health;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.Api.Tests.Health;

@@ -26,34 +26,6 @@ public sealed class OversizedVolumeTests
         Assert.Contains($"'spm volume compact {disk}'", (await Assert.ThrowsAsync<Refusal>(() => ExtendAsync(term, disk, 17))).Message);
     }
 
-    [Fact]
-    public async Task A_volume_does_not_outgrow_the_device_of_an_earlier_release()
-    {
-        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
-        var disk = await term.CreateAsync(bytes: SmallDisk);
-        var destination = await TestHost.JoinAsync(term.Lun, 2);
-        await destination.Activator.ActivateAsync($"{disk}", readOnly: true);
-
-        Assert.Contains("earlier release", (await Assert.ThrowsAsync<Refusal>(() => ExtendAsync(term, disk, 2))).Message);
-
-        await destination.Activator.DeactivateAsync(disk);
-        Assert.Equal(2 * Extent, (await ExtendAsync(term, disk, 2)).AllocatedBytes);
-    }
-
-    [Fact]
-    public async Task The_refusal_of_an_earlier_SPM_fails_held_writes_at_once_and_advises_an_upgrade()
-    {
-        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
-        var disk = await term.CreateAsync(bytes: SmallDisk);
-        var host = await TestHost.JoinAsync(term.Lun, 2);
-        await host.Activator.ActivateAsync($"{disk}", readOnly: false);
-        host.Spm = (_, _) => throw Refusal.Invalid("Specify a smaller size.");
-
-        Assert.Equal(GrowthAnswer.PoolFull, await host.Growth.ForHeldWrites(disk, _ => { }).AskAsync(Extent + 512, default));
-        var answer = await host.Growth.AskAsync(new(host.Domain.Uuid, disk), 2 * Extent, default);
-        Assert.Contains("Upgrade the SPM", Assert.IsType<ExtendAnswer.Refused>(answer).Reason);
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(10)]

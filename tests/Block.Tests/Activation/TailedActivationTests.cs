@@ -311,24 +311,6 @@ public class TailedActivationTests
         Assert.All([full, beyond], write => Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task R45_an_open_map_of_an_earlier_release_is_enlarged(bool hasStoppedCleanly)
-    {
-        var (host, active) = await ActiveAsync();
-        await active.Export.SetAccessAsync(readOnly: false, active.NominalBytes);
-        await (hasStoppedCleanly ? host.Activator.Shutdown.CloseAsync() : Task.CompletedTask);
-
-        var next = await TestHost.JoinAsync(host.Lun, 2, kernel, holds: true);
-        Answer(next, host.Spm);
-        await next.Activator.Restorer.RestoreAsync();
-        await PassUntilAsync(next, () => kernel.Find(Guest)!.Live.Sum(target => target.LengthSectors) > active.NominalBytes / 512);
-        var write = Write(active.NominalBytes / 512);
-        await PassUntilAsync(next, () => write.Result is not null);
-        Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
-    }
-
     string Guest => TailLayers.GuestOf(volume!).Uuid;
 
     FakeWrite Write(long sector) => kernel.Write(Guest, sector);

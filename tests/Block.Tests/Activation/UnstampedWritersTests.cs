@@ -8,7 +8,7 @@ namespace OvirtSpm.Block.Tests.Activation;
 public sealed class UnstampedWritersTests
 {
     [Fact]
-    public async Task G8_a_join_or_an_activation_by_an_earlier_release_voids_the_proof()
+    public async Task G8_a_join_or_an_activation_without_a_node_voids_the_proof()
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
         var volume = await term.CreateAsync();
@@ -17,9 +17,8 @@ public sealed class UnstampedWritersTests
         Assert.NotEqual(alone, await UnstampedWriters.DescribeAsync(host.Domain));
 
         var member = new MemberRecord(host.Domain.Superblock.Pool, 2, host.Membership.Generation, 0, Guid.Empty, new('0', 64), "", 0);
-        Assert.True(await NoticesActivationAsync(member));
-        Assert.True(await NoticesActivationAsync(member with { MapsOversized = true, Generation = member.Generation - 1 }));
-        Assert.False(await NoticesActivationAsync(member with { MapsOversized = true }));
+        Assert.True(await NoticesActivationAsync(member with { Generation = member.Generation - 1 }));
+        Assert.False(await NoticesActivationAsync(member));
 
         async Task<bool> NoticesActivationAsync(MemberRecord record)
         {

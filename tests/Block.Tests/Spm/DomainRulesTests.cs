@@ -66,27 +66,6 @@ public sealed class DomainRulesTests
     }
 
     [Fact]
-    public async Task R41_a_rule_waits_until_every_host_has_announced_that_it_knows_it()
-    {
-        var (pool, term, _) = await TestPool.LeadAsync();
-        var (id, machine) = (term.Domain.Superblock.Pool, Guid.NewGuid());
-        await new HostRecordStore(term.Domain).PublishAsync(
-            sequence => new HostRecord(id, 7, 2, sequence, machine, machine, "rack7", "http://rack7", "1.0.0", WatchdogKind.None, 0, 1), 7);
-        Task AnnounceAsync(ulong generation, bool knows) => new MemberRecordStore(term.Domain).PublishAsync(
-            7, sequence => new MemberRecord(
-                id, 7, generation, sequence, machine, new string('A', 64), "", 0, FollowsStorageChanges: knows));
-
-        await AnnounceAsync(1, knows: true);
-        await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(new SpaceRequest(State: "closed")));
-        await AnnounceAsync(2, knows: false);
-        await RefusedAsync("earlier release", pool.AskAsync(new SpaceRequest(Discard: true)));
-        await RefusedAsync("'rack7' (host id 7)", pool.AskAsync(New("flat") with { Flat = true }));
-        await AnnounceAsync(2, knows: true);
-        Assert.True((await pool.AskAsync(New("flat") with { Flat = true })).Flat);
-        Assert.True((await pool.AskAsync(new SpaceRequest(Discard: true))).Discard);
-    }
-
-    [Fact]
     public async Task A_look_up_reads_only_the_slots_of_its_own_chain()
     {
         var (pool, term, _) = await TestPool.LeadAsync();

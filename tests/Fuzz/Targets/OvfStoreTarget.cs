@@ -1,5 +1,5 @@
 using OvirtSpm.Formats.Ovirt;
-using OvirtSpm.SpmNode.Ovirt;
+using OvirtSpm.Workflows.Ovirt;
 
 namespace OvirtSpm.Fuzz.Targets;
 

@@ -36,7 +36,6 @@ sealed class GuestSite : IDisposable
         foreach (var host in World.Hosts)
         {
             host.Libvirt.IsReachable = true;
-            Announce(host);
         }
     }
 
@@ -206,14 +205,4 @@ sealed class GuestSite : IDisposable
             sector.Device.WriteAsync(sector.DeviceOffsetBytes, new byte[512]).AsTask().Wait();
         }
     }
-
-    /// <summary>A node that has restarted must do this again.</summary>
-    public void Announce(GuestHost host, bool knowsRollbacks = true) => World.Await(host.CallAsync(async _ =>
-    {
-        var (member, id) = (host.Attachments!.Host.Membership, host.Attachments.Host.Id);
-        await new MemberRecordStore(member.ControlArea).PublishAsync(id, sequence => new MemberRecord(
-            member.ControlArea.Superblock.Pool, id, member.Generation, sequence, member.Identity.MachineId, new string('A', 64), "", 0,
-            FollowsStorageChanges: true) { KeepsGuests = true, KnowsRollbacks = knowsRollbacks });
-        return id;
-    }));
 }

@@ -87,7 +87,6 @@ sealed class GuestWalk
         {
             steps[^1] += " (its node was killed)";
             world.Settle();
-            site.Announce(host);
             // The node notices by itself that a guest has stopped.
             foreach (var idle in world.Hosts.Where(one => one.Libvirt.Running is null))
             {

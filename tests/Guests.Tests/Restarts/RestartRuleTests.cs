@@ -1,6 +1,6 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Tests.Restarts;
 

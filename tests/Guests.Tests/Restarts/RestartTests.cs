@@ -39,7 +39,9 @@ public sealed class RestartTests
     public void An_unreadable_record_is_reported_while_it_lasts_and_stops_no_other_restart()
     {
         using var model = new RestartModel();
-        var xml = $"<domain><name>web</name><uuid>{new Guid(7, 0, 0, new byte[8])}</uuid><os/><devices/></domain>";
+        var xml = $"<domain><name>web</name><uuid>{new Guid(7, 0, 0, new byte[8])}</uuid><os/>"
+            + $"<devices>{Model.GuestSite.DiskXml("vda", Model.GuestSite.Disks[1])}</devices></domain>";
+        xml = $"{model.Site.Render(model.Home, DataPath.Disks.DomainXml.Parse(xml)).Root}";
         model.Other.LoseRecord(model.Site.Step(model.Home, new(DefinitionAction.Register, "web", xml)).Guest!.Volume);
         IEnumerable<WarningReply> Failures() => model.Other.Service!.Status().Ranked!.Where(one => one.Code == ProblemCode.ServiceFailed);
 

@@ -74,6 +74,7 @@ public sealed class SnapshotDriveTests
         // The node's virsh delays the labelling until the guest is defined anew, or for 30 s. The start then waits for the labelling.
         await pool.A.DoAsync("""
             virsh dumpxml vm | sed "s/:$((1 << 62))//" | virsh define /dev/stdin
+            rm -r /var/lib/spm/upgrades
             mkdir /run/slow; cat >/run/slow/virsh <<'END'
             #!/bin/bash
             await() { for _ in {1..300}; do [ -e $1 ] || sleep 0.1; done; }
@@ -107,6 +108,7 @@ public sealed class SnapshotDriveTests
         var labelled = await pool.A.DoAsync("virsh domblklist vm | tee /run/labelled");
         await pool.A.KillAsync("node", "TERM");
         await pool.A.DoAsync("virsh dumpxml vm | sed -E 's/@@[0-9]+|@@branch|:[0-9]{19}//' | virsh define /dev/stdin");
+        await pool.A.DoAsync("rm -r /var/lib/spm/upgrades");
         Assert.NotEqual(labelled, await pool.A.DoAsync("virsh domblklist vm"));
 
         await pool.A.StartNodeAsync();

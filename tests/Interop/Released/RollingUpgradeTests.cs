@@ -133,7 +133,8 @@ public sealed class RollingUpgradeTests
         cluster.Program = program;
         string[] options = kind == "file" ? ["--kind", "file"] : ["--watchdog-timeout", "0"];
         await CliTool.RunAsync("sh", "-c", kind == "file" ? "mkdir $0" : "truncate -s 24G $0", cluster.Lun);
-        await CliTool.RunWithAsync(program, libraries: null, ["domain", "create", "--domain", cluster.Lun, "--io-timeout", "2", .. options]);
+        await CliTool.RunWithAsync(
+            program, libraries: null, ["domain", "create", "--domain", cluster.Lun, "--io-timeout", "2", .. options]);
         return cluster;
     }
 }

@@ -23,6 +23,6 @@ public sealed class RealPathTests : IDisposable
         Assert.Equal($"{root}/a/b", RealPath.OfDirectory($"{root}/short"));
         Assert.Null(RealPath.Of($"{root}/loop"));
         var refused = Assert.Throws<Refusal>(() => RealPath.OfDirectory($"{root}/none"));
-        Assert.Equal($"{root}/none cannot be opened: No such file or directory.", refused.Message);
+        Assert.Equal($"{root}/none cannot be opened: No such file or directory (errno 2).", refused.Message);
     }
 }

@@ -123,7 +123,8 @@ internal sealed record Mutant(
             WrongFences = true,
         },
         new("fenced-boot-serves-on", "R40: a boot that has read its own tag keeps serving its volumes",
-            "src/Storage/Block", "Activation/FencedBootWatch.cs", "await activator.Shutdown.DropFencedAsync()", "await maps.IsFencedAsync()",
+            "src/Storage/Block", "Activation/FencedBootWatch.cs", "await activator.Shutdown.DropFencedAsync()",
+            "await maps.IsFencedAsync()",
             IsQuick: true) { WrongFences = true },
         new("renewal-gap-ignored", "R40: a host does not look for a late tag after a gap in its renewals",
             "src/Storage/Block", "Activation/FencedBootWatch.cs", "< 3 * keeper.Timing.IoTimeout", "< 0 * keeper.Timing.IoTimeout")

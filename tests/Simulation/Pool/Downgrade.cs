@@ -16,7 +16,7 @@ internal sealed class Downgrade
     public Downgrade(PoolWorld world, PoolHost host)
     {
         (this.world, downgraded, world.Downgrade) = (world, host, this);
-        host.Build = SimBuild.SparesNothing;
+        host.SparesDeposed = false;
         host.Kill();
         host.RestartAfter(TimeSpan.FromSeconds(1));
     }

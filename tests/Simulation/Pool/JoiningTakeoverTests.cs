@@ -73,37 +73,6 @@ public sealed class JoiningTakeoverTests
         Serves(world, within: 6);
     }
 
-    /// <summary>The earlier release copies the mark of the generation before it.</summary>
-    [Fact]
-    public void R36_a_host_that_joins_with_an_earlier_release_suspends_quick_takeover_until_its_member_record()
-    {
-        var world = Settled(Quick, 1);
-        var spm = world.Leader!;
-        var joiner = world.Hosts.Last(host => host != spm);
-        joiner.Build = SimBuild.FlagOnly;
-        Restart(world, joiner, "stopped");
-        world.RunFor(Seconds(1));
-        spm.Reset();
-        world.RunFor(Seconds(18));
-        Assert.Null(world.Leader);
-        Serves(world, within: 6);
-    }
-
-    [Fact]
-    public void A_host_without_its_member_record_is_not_reported_as_an_earlier_release()
-    {
-        var world = Settled(Quick, 1, isBusy: false);
-        var spm = world.Leader!;
-        var joiner = world.Hosts.Last(host => host != spm);
-        joiner.Build = SimBuild.FlagOnly;
-        Restart(world, joiner, "stopped");
-        world.RunUntil(_ => joiner.Node?.Role == Node.Roles.RoleName.Following, Seconds(25), "the join");
-        joiner.Freeze();
-        world.RunFor(Seconds(35));
-        Assert.Contains(spm.Node!.SpmRole!.Warnings.Select(one => one.Text), problem =>
-            problem.Contains($"'host{joiner.Id}' (host id {joiner.Id}) is still joining", StringComparison.Ordinal));
-    }
-
     [Fact]
     public void The_message_about_a_silent_SPM_names_the_long_wait_only_where_quick_takeover_does_not_apply()
     {

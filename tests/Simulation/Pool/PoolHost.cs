@@ -46,7 +46,7 @@ internal sealed class PoolHost
         clocks = new ClockStop(world.Scheduler);
         Path = new SimPath(id, world.Disk, world.Scheduler, world.Choice);
         Watchdog = new SimWatchdog(world, this);
-        Build = id == world.Options.EarlierRelease ? SimBuild.SparesNothing : SimBuild.Current;
+        SparesDeposed = id != world.Options.SparesNothing;
     }
 
     public int Id { get; }
@@ -77,8 +77,8 @@ internal sealed class PoolHost
     /// <summary>Larger than the pool's for a host that was set up differently.</summary>
     public LeaseTiming? OwnTiming { get; set; }
 
-    /// <summary>The program that its next start runs.</summary>
-    public SimBuild Build { get; set; }
+    /// <summary>R36: whether its next start marks the host id.</summary>
+    public bool SparesDeposed { get; set; }
 
     /// <summary>R41: the version that its next start writes into its host record.</summary>
     public string Release { get; set; } = "1.5.0";
@@ -153,7 +153,8 @@ internal sealed class PoolHost
     public Task<DeviceViewReply> ViewAsync(DeviceViewRequest request)
     {
         ViewRequests++;
-        return Node?.Volumes.Reading.AnswerAsync(request, null, CancellationToken.None) ?? throw Refusal.Unavailable($"host {Id} is starting");
+        return Node?.Volumes.Reading.AnswerAsync(request, null, CancellationToken.None)
+            ?? throw Refusal.Unavailable($"host {Id} is starting");
     }
 
     public bool Serves(string volume) => IsUp && Activator?.Find(Guid.Parse(volume)) is not null;
@@ -307,8 +308,7 @@ internal sealed class PoolHost
         Watchdog.Begin(clock);
         var lun = new SimLun(Path, life) { Refused = OnLockRefused };
         var domain = Domain = await PoolDomain.OpenAsync(lun);
-        var build = Build;
-        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, Release) { SparesDeposed = build == SimBuild.Current };
+        var identity = new HostIdentity(Id, $"host{Id}", "/state", machine, boot, Url, Release) { SparesDeposed = SparesDeposed };
         // C14: the forgotten machine starts with its saved host id just while its successor's node restarts.
         if (forgottenMachine is { } old && (await new HostRecordStore(domain).ReadAsync(Id)).Newest?.MachineId == machine
             && await new HostIdOwnership(domain, identity with { MachineId = old }).IsRecordedAsync())
@@ -357,12 +357,12 @@ internal sealed class PoolHost
             HasMainRisen = () => Task.FromResult(HasMainRisen),
             Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };
-        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock, build) : null;
+        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock) : null;
         await node.RunAsync(() => LeftServed = [], stop);
     }
 
     /// <summary>Writes a member record after each join, as the node's messaging service does.</summary>
-    private async Task AnnounceAsync(Membership membership, TimeProvider clock, SimBuild build)
+    private async Task AnnounceAsync(Membership membership, TimeProvider clock)
     {
         for (var announced = 0ul; ; await Coordination.Pause.ForAsync(TimeSpan.FromSeconds(1), clock, CancellationToken.None))
         {
@@ -371,8 +371,7 @@ internal sealed class PoolHost
                 if (membership is { IsValid: true, Generation: var generation } && generation != announced)
                 {
                     await membership.PublishMemberAsync(sequence => new MemberRecord(
-                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0,
-                        SparesDeposed: build != SimBuild.SparesNothing));
+                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0));
                     announced = generation;
                 }
             }

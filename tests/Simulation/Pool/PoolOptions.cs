@@ -28,7 +28,7 @@ internal sealed record PoolOptions(
     public bool HasWrongFences { get; init; }
 
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
-    public int? EarlierRelease { get; init; }
+    public int? SparesNothing { get; init; }
 
     /// <summary>Hosts defer to a preferred one in an election. Their handover notices are lost.</summary>
     public bool HasPreferences { get; init; }

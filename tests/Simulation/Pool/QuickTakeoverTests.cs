@@ -126,14 +126,14 @@ public sealed class QuickTakeoverTests
     }
 
     [Fact]
-    public void R36_beside_an_earlier_release_no_term_is_deposed_and_the_status_says_why()
+    public void R36_beside_an_unmarked_host_id_no_term_is_deposed_and_the_status_says_why()
     {
-        var (world, old) = Enumerable.Range(1, 3).Select(id => (World: Settled(Quick with { EarlierRelease = id }, 4), Id: id))
+        var (world, old) = Enumerable.Range(1, 3).Select(id => (World: Settled(Quick with { SparesNothing = id }, 4), Id: id))
             .First(one => one.World.Leader!.Id != one.Id);
         var spm = world.Leader!;
         Assert.Contains(spm.Node!.SpmRole!.Warnings.Select(one => one.Text), problem =>
-            problem.Contains($"'host{old}' (host id {old}) runs an earlier release", StringComparison.Ordinal));
-        // An earlier release deposes nobody itself.
+            problem.Contains($"'host{old}' (host id {old}) is not held by a node", StringComparison.Ordinal));
+        // Such a program deposes nobody itself.
         var earlier = world.Hosts[old - 1];
         Assert.Null(Try(world, earlier, () => earlier.Node!.Membership.SetPreferencesAsync(new(0, Maintenance: true))));
         spm.Reset();
@@ -185,7 +185,7 @@ public sealed class QuickTakeoverTests
         var victim = world.Hosts.First(host => host != spm);
         victim.Reset();
         Task? fencing = null;
-        world.Agent = AgentBehavior.Works;
+        (world.Agent, world.HidesPowerState) = (AgentBehavior.Works, true);
         spm.Post(() => fencing = FenceAsync(spm, victim));
         world.RunUntil(w => w.Stats.Fencings > 0, Seconds(60), "the agent");
         spm.LeadingTerm!.Fence.Close("the term ends");

@@ -123,6 +123,7 @@ internal sealed class SimNetwork(PoolWorld world)
     private sealed class Transport(SimNetwork network, PoolHost host, SimProcess life, TimeProvider clock) : IClusterTransport
     {
         public Task<ExtendVolumeReply> ExtendAsync(string url, ExtendVolumeRequest request, CancellationToken stop) => network.AskAsync(
-            host, life, clock, url, peer => peer.Pool?.AskAsync(request) ?? throw Refusal.NotLeader($"host {peer.Id} is not the SPM"), stop);
+            host, life, clock, url,
+            peer => peer.Pool?.AskAsync(request) ?? throw Refusal.NotLeader($"host {peer.Id} is not the SPM"), stop);
     }
 }

@@ -28,7 +28,8 @@ internal sealed class WrongFenceScenario(PoolWorld world, WrongFence fault)
         (spm, world.Agent, world.GuestPauseMilliseconds) = (world.Leader!, AgentBehavior.CallsOff, 500);
         victim = world.Hosts.First(host => host != spm);
         var volume = $"{RandomIdentity.Guid(world.Choice)}";
-        Demand(FailoverScenario.Ask(world, new CreateVolumeRequest(volume, null, 128L << 20, "cow", null)) is null, "no volume was created");
+        Demand(FailoverScenario.Ask(world, new CreateVolumeRequest(volume, null, 128L << 20, "cow", null)) is null,
+            "no volume was created");
         Demand(FailoverScenario.Try(world, victim, () => victim.ActivateAsync(volume)) is null, "the volume was not activated");
         world.RunFor(world.Timing.Expiry + TimeSpan.FromMilliseconds(world.Choice.Pick(20_500, "until the fault")));
 

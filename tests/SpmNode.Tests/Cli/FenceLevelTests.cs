@@ -237,7 +237,8 @@ public sealed class FenceLevelTests : IDisposable
         Assert.Null(Assert.Single(await CheckAsync("c")).IsNote);
     }
 
-    Task<List<Finding>> CheckAsync(string host, bool runs = true) => new FenceLevelCheck(host, () => Task.FromResult(runs)).RunAsync(agents);
+    Task<List<Finding>> CheckAsync(string host, bool runs = true) =>
+        new FenceLevelCheck(host, () => Task.FromResult(runs)).RunAsync(agents);
 
     async Task<HostSwitch> ReachAsync()
     {

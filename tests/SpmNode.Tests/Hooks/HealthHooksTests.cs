@@ -1,5 +1,5 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Contracts;
+using OvirtSpm.Health;
 using OvirtSpm.SpmNode.Composition;
 
 namespace OvirtSpm.SpmNode.Tests.Hooks;

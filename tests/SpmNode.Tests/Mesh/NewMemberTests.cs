@@ -159,18 +159,6 @@ public sealed class NewMemberTests : IAsyncLifetime
     public void A_host_that_has_published_no_key_yet_is_said_to_be_joining() => Assert.Contains(
         "it is still joining", MemberConnection.WhyNoKey(spm.Keys, new System.Net.DnsEndPoint("127.0.0.1", 1)), StringComparison.Ordinal);
 
-    [Fact]
-    public async Task A_host_without_its_member_record_keeps_a_domain_from_being_attached_only_if_it_runs_an_earlier_release()
-    {
-        await Setup.AttachPlan.RefuseOlderHostsAsync(spm.Member.ControlArea);
-
-        var earlier = joiner.Member.Identity with { HostId = 3, Name = "h3", SparesDeposed = false };
-        await clock.JoinAsync(await PoolDomain.OpenAsync(lun.OpenAgain()), earlier);
-
-        var refusal = await Assert.ThrowsAsync<Refusal>(() => Setup.AttachPlan.RefuseOlderHostsAsync(spm.Member.ControlArea));
-        Assert.StartsWith("an earlier release runs in this domain on 'h3',", refusal.Message, StringComparison.Ordinal);
-    }
-
     async Task ExtendAsync()
     {
         await using var transport = new HttpClusterTransport(Hang.Limit, members: joiner.Keys);

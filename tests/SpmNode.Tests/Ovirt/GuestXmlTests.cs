@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using System.Xml.XPath;
 using OvirtSpm.Formats.Ovirt;
-using OvirtSpm.SpmNode.Ovirt;
+using OvirtSpm.Workflows.Ovirt;
 
 namespace OvirtSpm.SpmNode.Tests.Ovirt;
 

@@ -1,8 +1,8 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Files.Tests;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.SpmNode.Ovirt;
 using OvirtSpm.Storage.Files.Hosting;
+using OvirtSpm.Workflows.Ovirt;
 
 namespace OvirtSpm.SpmNode.Tests.Ovirt;
 

@@ -16,7 +16,8 @@ public sealed class ReleasedApiTests
         now.UnionWith(GatewayDocument.Paths.Select(path => $"GET {path}"));
         var released = Document["paths"]!.AsObject()
             .SelectMany(path => path.Value!.AsObject().Select(method => $"{method.Key.ToUpperInvariant()} {path.Key}"));
-        ReleasedLines.AssertKept("The routes", ReleasedLines.StillOffered(released).Where(route => !now.Contains(ServedRoute.Unnamed(route))));
+        ReleasedLines.AssertKept(
+            "The routes", ReleasedLines.StillOffered(released).Where(route => !now.Contains(ServedRoute.Unnamed(route))));
     }
 
     [Fact]

@@ -1,8 +1,8 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Web;
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
+using OvirtSpm.Health;
 using OvirtSpm.Tests.Doubles;
 
 namespace OvirtSpm.SpmNode.Tests.Web;

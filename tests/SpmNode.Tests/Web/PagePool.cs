@@ -1,6 +1,6 @@
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.SpmNode.Tests.Web;
 
@@ -117,7 +117,8 @@ sealed class PagePool : IOtherHosts
 
     StatusReply StatusOf(PageHost host) => new(
         "5d0c1f7e-2f0b-4a3e-8d57-0b8a3f4f2c11", host.Id, host.Name, host.Id == Leader ? "leading" : host.Role, 1, 7, host.Margin, Leader, Leader is { } id ? Hosts[id - 1].Name : null, null, 17,
-        Space.FreeBytes, 10, 60, "device", 162.5, 0, 0, 0, [], [], host.Id == Leader ? Space : null, LeaderSilentSeconds: Silent, Ranked: host.Warnings);
+        Space.FreeBytes, 10, 60, "device", 162.5, 0, 0, 0, [], [], host.Id == Leader ? Space : null, LeaderSilentSeconds: Silent,
+        Ranked: host.Warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node)));
 }
 
 sealed record PageHost(int Id, string Name)

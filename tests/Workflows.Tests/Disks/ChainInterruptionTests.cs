@@ -35,23 +35,6 @@ public sealed class ChainInterruptionTests
         });
     }
 
-    [Fact]
-    public async Task A_running_disk_is_cloned_and_compacted_although_the_SPM_knows_no_temporary_snapshots()
-    {
-        await using var node = await TestNode.StartAsync();
-        await node.AddDiskAsync("db");
-        RunningDisk.On(node);
-        var guest = node.Intercept;
-        node.Intercept = request => request is VolumeChange.Set ? throw Refusal.Invalid("no change was specified.") : guest(request);
-        var context = new TestCommand([node]).Context;
-        await using var client = context.Connect(node.Url);
-
-        await new DiskRunner(context, client).RunAsync(new CloneDiskRequest("copy") { Disk = "db" });
-        await new DiskRunner(context, client).RunAsync(new CompactDiskRequest { Disk = "db" });
-
-        await node.AssertVolumesAsync("db", "db@monday", "copy");
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

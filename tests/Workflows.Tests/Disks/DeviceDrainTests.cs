@@ -4,30 +4,6 @@ namespace OvirtSpm.Workflows.Tests.Disks;
 
 public sealed class DeviceDrainTests
 {
-    [Fact]
-    public async Task A_drain_merges_its_snapshot_although_the_SPM_does_not_label_it()
-    {
-        await using var node = await TestNode.StartAsync();
-        await node.AddDiskAsync("db");
-        var written = (await node.AskAsync(new GetVolumeRequest("db"))).Volume;
-        var disk = RunningDisk.On(node);
-        var guest = node.Intercept;
-        node.Intercept = request => request switch
-        {
-            VolumeChange.Set => throw Refusal.Invalid("no change was specified."),
-            DrainDeviceRequest when disk.Kinds.Any() => new DrainDeviceReply("/dev/old", 0, 0, []),
-            DrainDeviceRequest => new DrainDeviceReply("/dev/old", 0, 1, [new(written, "it is active.", IsWritten: true)]),
-            _ => guest(request),
-        };
-        var context = new TestCommand([node]).Context;
-        await using var client = context.Connect(node.Url);
-
-        await new DiskRunner(context, client).RunAsync(new DrainLunRequest("/dev/old"));
-
-        await node.AssertDiskAsync("db", "monday");
-        Assert.DoesNotContain(context.Progress.Details.Notes, note => note.Contains("is kept", StringComparison.Ordinal));
-    }
-
     [Theory]
     [InlineData("spm-drain", true)]
     [InlineData("spm-drain-2", true)]

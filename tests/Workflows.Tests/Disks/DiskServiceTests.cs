@@ -22,16 +22,6 @@ public sealed class DiskServiceTests
         Assert.Equal(!on, (await node.AskAsync(new GetVolumeRequest("db"))).Protected == true);
     }
 
-    [Fact]
-    public async Task A_change_of_protection_ignores_a_request_parameter_that_is_no_id()
-    {
-        await using var node = await TestNode.StartAsync();
-        await node.AddDiskAsync("db");
-        using var client = new NodeClient(node.Url);
-
-        Assert.True((await client.BeginAsync(new ProtectDiskRequest(true) { Disk = "db", Request = "job-19" })).Result?.Protected);
-    }
-
     [Theory]
     [InlineData("resize")]
     [InlineData("create")]

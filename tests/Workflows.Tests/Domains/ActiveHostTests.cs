@@ -9,10 +9,6 @@ public sealed class ActiveHostTests
     [InlineData("a, b (host id 1), activation map unreadable: counts as in use", "a, b", 1, ActiveHost.Unreadable)]
     [InlineData("ovirt1, possibly", "ovirt1", null, ActiveHost.Possible)]
     [InlineData("laptop", "laptop", null, ActiveHost.Write)]
-    public void The_text_of_an_earlier_release_and_the_fields_describe_the_same_host(string text, string? name, int? hostId, string use)
-    {
-        var host = Assert.Single(ActiveHost.Of(VolumeReply.Merged("v") with { ActiveOn = [text] }));
-        Assert.Equal(new ActiveHost(name, hostId, use), host);
-        Assert.Equal(text, host.Describe(withHostId: true));
-    }
+    public void A_host_is_described_with_its_id_and_its_use(string text, string? name, int? hostId, string use) =>
+        Assert.Equal(text, new ActiveHost(name, hostId, use).Describe(withHostId: true));
 }

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace OvirtSpm.Storage.Block.Activation;
 
-/// <summary>Stops serving volumes that guests may still use: when the node stops, or after a confirmed death, a fence or a revert.</summary>
+/// <summary>Stops serving volumes that guests may still use: at a stop, or after a confirmed death, a fence or a revert.</summary>
 sealed class VolumeShutdown(
     PoolDomain domain, Membership membership, ActivationMaps maps, ActiveVolumes active, VolumeExporter exporter,
     VolumeDeactivator deactivator, ILogger log)

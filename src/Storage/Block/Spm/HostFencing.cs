@@ -226,7 +226,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             return new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff };
         }
-        throw staysOff is null || found.WasOff ? failure : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}");
+        throw staysOff is null || found.WasOff ? failure
+            : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}");
     }
 
     /// <returns>Why the host stays off; null if it was powered on.</returns>

@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Health;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.VolumeOps.Hooks;
 
@@ -42,7 +42,8 @@ sealed class LocalNode : INodeService
         this.active = active;
         this.hooks = new PoolHooks(hooks, volume => Task.FromResult<string?>(LocalDescription.PathOf(volume, store)));
         hooked = new HookedPool(pool, this.hooks, pool);
-        (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics) = (store, pool, guests, refused, space, history, self, metrics);
+        (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics) =
+            (store, pool, guests, refused, space, history, self, metrics);
         tasks = new NodeTasks(() => hooked, ids, clock, ended => history.Note(NodeEvents.Of(ended)));
         Transfers = new NodeTransfers(tasks, () => hooked, clock);
         Hosts = new OnlyHost(self.Name);

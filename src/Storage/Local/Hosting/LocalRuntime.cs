@@ -1,9 +1,9 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Api.Client;
-using OvirtSpm.Api.Health;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
+using OvirtSpm.Health;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;

@@ -3,7 +3,8 @@ namespace OvirtSpm.Interop.Released.Transcripts;
 /// <summary>A file of shell lines, with what the last release answered.</summary>
 sealed class Transcript(string name)
 {
-    readonly Dictionary<string, Answer> recording = File.ReadLines(PathOf($"{name}.jsonl")).Select(Answer.Parse).ToDictionary(one => one.Line);
+    readonly Dictionary<string, Answer> recording =
+        File.ReadLines(PathOf($"{name}.jsonl")).Select(Answer.Parse).ToDictionary(one => one.Line);
 
     public string LinesFile => PathOf($"{name}.txt");
 

@@ -26,7 +26,8 @@ public sealed class TranscriptTests
         var differences = transcript.Compare(answers);
         var accepted = AcceptedDifference.ReadAll().FindAll(entry => transcript.Lines.Contains(entry.Line));
         var breaks = differences.FindAll(difference => !accepted.Exists(entry => entry.Covers(difference)));
-        Assert.True(breaks is [], $"These answers break scripts of the last release; {kept} has them in full.\n{string.Join('\n', breaks)}");
+        Assert.True(
+            breaks is [], $"These answers break scripts of the last release; {kept} has them in full.\n{string.Join('\n', breaks)}");
         Assert.All(accepted, entry => Assert.True(differences.Exists(entry.Covers), "This difference is listed, but it does not occur."));
     }
 

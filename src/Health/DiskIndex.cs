@@ -1,0 +1,30 @@
+namespace OvirtSpm.Health;
+
+/// <summary>The domain's volumes, arranged once for the questions of many verdicts.</summary>
+sealed class DiskIndex
+{
+    readonly Dictionary<string, VolumeReply> byVolume;
+    readonly ILookup<int?, string> byHost;
+
+    public DiskIndex(IReadOnlyList<VolumeReply> volumes)
+    {
+        Names = new VolumeNames(volumes);
+        Tops = [.. DiskSummary.Of(volumes).Select(disk => disk.Top)];
+        byVolume = Tops.ToDictionary(top => top.Volume);
+        byHost = Tops.Where(top => top.Role != "template")
+            .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Name: NameOf(top)))
+            .ToLookup(one => one.HostId, one => one.Name);
+    }
+
+    public VolumeNames Names { get; }
+
+    /// <summary>The top volume of each disk.</summary>
+    public IReadOnlyList<VolumeReply> Tops { get; }
+
+    public static string NameOf(VolumeReply top) => top.Alias ?? top.Volume;
+
+    public VolumeReply? Find(string volume) => byVolume.GetValueOrDefault(volume);
+
+    /// <summary>The names of the disks that are active on a host.</summary>
+    public List<string> ActiveOn(int hostId) => [.. byHost[hostId].Distinct()];
+}

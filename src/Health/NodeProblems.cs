@@ -1,0 +1,151 @@
+namespace OvirtSpm.Health;
+
+/// <summary>Turns the warnings that the nodes have about themselves into problems, and states each cause once.</summary>
+static class NodeProblems
+{
+    /// <summary>From this number on, the guests with one kind of problem share an entry.</summary>
+    const int ManyGuests = 4;
+
+    /// <summary>The title and the command of each code. <c>HOST</c> stands for the first host that reports the warning.</summary>
+    /// <remarks>A warning of the level <see cref="WarningReply.Bad"/> becomes a critical problem.</remarks>
+    static readonly Dictionary<string, (string Title, string Command)> kinds = new()
+    {
+        [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
+        [ProblemCode.FencedHostRuns] = ("a fenced host is still running", "spm events --kind host-fenced"),
+        [ProblemCode.GuestInterrupted] = ("a guest is interrupted", "spm guest list --all"),
+        [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
+        [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
+        [ProblemCode.GuestUnstartable] = ("a guest could not start on every host", "spm guest list --all"),
+        [ProblemCode.RestartUnready] = ("marked guests could not be restarted", "spm guest list --all"),
+        [ProblemCode.Guest] = ("a guest needs attention", "spm guest list --on HOST"),
+        [ProblemCode.Space] = ("space is running low", "spm disk list"),
+        [ProblemCode.MetadataSize] = ("the metadata is filling up", "spm disk list"),
+        [ProblemCode.PathFailed] = ("a path to the storage has failed", "spm status --on HOST"),
+        [ProblemCode.Storage] = ("the storage needs attention", "spm doctor"),
+        [ProblemCode.Volumes] = ("disks need attention", "spm disk list"),
+        [ProblemCode.TaskStuck] = ("an interrupted operation cannot be completed", "spm journal show"),
+        [ProblemCode.Election] = ("the SPM role cannot move as it should", "spm host list"),
+        [ProblemCode.InterimSpm] = ("the SPM is only an interim one", "spm host list"),
+        [ProblemCode.FencingFailed] = ("a host could not be fenced", "spm events --kind fence-failed"),
+        [ProblemCode.Unreachable] = ("hosts cannot reach each other", "spm host list"),
+        [ProblemCode.Watchdog] = ("a host is not guarded by a watchdog", "spm doctor"),
+        [ProblemCode.LateWrite] = ("a former SPM has written late", "spm events --kind stale-write"),
+        [ProblemCode.Versions] = ("a node waits for the upgrade of another host", "spm host list"),
+        [ProblemCode.ServiceFailed] = ("a background service keeps failing", "journalctl -u spm-node"),
+        [ProblemCode.Node] = ("a node needs attention", "spm status --on HOST"),
+    };
+
+    public static IEnumerable<ProblemReply> Of(PoolState pool)
+    {
+        var problems = pool.Reports
+            .SelectMany(
+                report => report.Warnings.Where(warning => !IsCovered(warning, report, pool)), (report, warning) => (report, warning))
+            .GroupBy(one => one.warning with { Volumes = null })
+            .Select(same => Describe(same.First().warning, [.. same.Select(one => one.report)], pool));
+        // The order of the codes above puts what guests suffer before its causes.
+        return problems.GroupBy(problem => problem.Code).OrderBy(same => kinds.Keys.TakeWhile(code => code != same.Key).Count())
+            .SelectMany(same => Fold([.. same]));
+    }
+
+    /// <summary>Another problem states the same cause.</summary>
+    static bool IsCovered(WarningReply warning, HostReport report, PoolState pool)
+    {
+        if (warning.Code == ProblemCode.NoSpm)
+        {
+            return true;
+        }
+        if (warning.Code == ProblemCode.GuestInterrupted)
+        {
+            // The SPM notices a start only at its next survey.
+            return pool.Reports.Exists(one => one.Guests.Any(guest => guest.Name == warning.Guest && guest.State == "running"));
+        }
+        if (warning is { Code: ProblemCode.FencedHostRuns, HostId: { } fenced })
+        {
+            return pool.Reports.Exists(one => one.Status.HostId == fenced && one.Warnings.Any(own => own.Code == warning.Code));
+        }
+        if (warning.Code == ProblemCode.ExtendRefused)
+        {
+            var paused = report.Warnings.Where(one => one.Code == ProblemCode.GuestPaused).ToList();
+            var hasSameCause = warning.Cause is not null && paused.Exists(one => one.Cause == warning.Cause);
+            var hasSameVolumes = warning.Volumes is [_, ..] volumes && !volumes.Except(paused.SelectMany(one => one.Volumes!)).Any();
+            return hasSameCause || hasSameVolumes;
+        }
+        var other = pool.Hosts.FirstOrDefault(host => host.HostId == warning.HostId);
+        if (warning.Code != ProblemCode.Unreachable || other is null)
+        {
+            return false;
+        }
+        // For a host that holds its host id and is silent, this warning names the cause.
+        return other == SpmProblems.FailedSpm(pool) || pool.ConditionOf(other) is not (HostCondition.Running or HostCondition.Silent);
+    }
+
+    static ProblemReply Describe(WarningReply warning, List<HostReport> reporters, PoolState pool)
+    {
+        var code = warning.Code ?? ProblemCode.Node;
+        var hosts = reporters.ConvertAll(report => report.Status.Name);
+        var (title, command) = kinds.GetValueOrDefault(code, kinds[ProblemCode.Node]);
+        // The SPM reports these for the whole pool.
+        var isOfPool = code is ProblemCode.Space or ProblemCode.MetadataSize or ProblemCode.Volumes or ProblemCode.FencingFailed
+            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready;
+        var text = pool.Names.Apply(warning.Text);
+        return new ProblemReply(
+            code, SeverityOf(warning, pool), TitleOf(warning, reporters[0]) ?? title, isOfPool ? text : $"on {Words.Names(hosts)}: {text}",
+            command.Replace("HOST", Shell.Word(hosts[0]), StringComparison.Ordinal))
+        {
+            Warning = isOfPool ? null : text,
+            Hosts = isOfPool ? [] : hosts,
+            Guests = warning.Guest is { } guest ? [guest] : [],
+            Disks = [.. warning.Volumes!.Select(pool.Names.Find).OfType<string>().Distinct()],
+        };
+    }
+
+    static string? TitleOf(WarningReply warning, HostReport report) => (warning.Code, report.Status.Space?.Level) switch
+    {
+        (ProblemCode.GuestPaused, _) => $"guest '{warning.Guest}' is paused",
+        (ProblemCode.GuestInterrupted, _) => $"guest '{warning.Guest}' is interrupted",
+        (ProblemCode.Space, "full") => "the pool is full",
+        (ProblemCode.Space, "reserve") => "only the reserve is left",
+        (ProblemCode.Space, "soon") => "the pool will be full soon",
+        _ => null,
+    };
+
+    static string SeverityOf(WarningReply warning, PoolState pool)
+    {
+        // With W = 0, the administrator has chosen to do without a watchdog.
+        var isChosen = warning is { Code: ProblemCode.Watchdog, Level: WarningReply.Care } && pool.Own.Status.WatchdogTimeoutSeconds == 0;
+        if (isChosen || warning.Level == WarningReply.Note)
+        {
+            return Severity.Note;
+        }
+        // A guest that another host could not start still runs.
+        return warning.Level == WarningReply.Bad && warning.Code != ProblemCode.GuestUnstartable ? Severity.Critical : Severity.Warning;
+    }
+
+    /// <summary>When an array fails, hundreds of guests have the same problem.</summary>
+    static List<ProblemReply> Fold(List<ProblemReply> same)
+    {
+        var ofGuests = same.FindAll(problem => problem.Guests is not [] && problem.Severity == same[0].Severity);
+        if (ofGuests.Count < ManyGuests)
+        {
+            return same;
+        }
+        var first = ofGuests[0];
+        List<string> guests = [.. ofGuests.SelectMany(problem => problem.Guests).Distinct()];
+        var title = first.Code switch
+        {
+            ProblemCode.GuestPaused => $"{guests.Count} guests are paused",
+            ProblemCode.GuestInterrupted => $"{guests.Count} guests are interrupted",
+            _ => $"{guests.Count} guests need attention",
+        };
+        var folded = first with
+        {
+            Title = title,
+            Text = $"{title}: {Words.Names(guests)}. For example, {first.Text}",
+            Warning = null,
+            Hosts = [.. ofGuests.SelectMany(problem => problem.Hosts).Distinct()],
+            Guests = guests,
+            Disks = [.. ofGuests.SelectMany(problem => problem.Disks).Distinct()],
+        };
+        return [folded, .. same.Except(ofGuests)];
+    }
+}
