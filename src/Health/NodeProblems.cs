@@ -13,6 +13,7 @@ static class NodeProblems
         [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
         [ProblemCode.FencedHostRuns] = ("a fenced host is still running", "spm events --kind host-fenced"),
         [ProblemCode.GuestInterrupted] = ("a guest is interrupted", "spm guest list --all"),
+        [ProblemCode.HostLost] = ("a lost host may have marked guests", "spm guest list --all"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
         [ProblemCode.GuestUnstartable] = ("a guest could not start on every host", "spm guest list --all"),
@@ -86,7 +87,7 @@ static class NodeProblems
         var (title, command) = kinds.GetValueOrDefault(code, kinds[ProblemCode.Node]);
         // The SPM reports these for the whole pool.
         var isOfPool = code is ProblemCode.Space or ProblemCode.MetadataSize or ProblemCode.Volumes or ProblemCode.FencingFailed
-            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready;
+            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready or ProblemCode.HostLost;
         var text = pool.Names.Apply(warning.Text);
         return new ProblemReply(
             code, SeverityOf(warning, pool), TitleOf(warning, reporters[0]) ?? title, isOfPool ? text : $"on {Words.Names(hosts)}: {text}",

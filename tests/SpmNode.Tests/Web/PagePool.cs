@@ -82,7 +82,10 @@ sealed class PagePool : IOtherHosts
     public void Snapshot(string disk, string name)
     {
         var at = Volumes.FindIndex(volume => volume.Alias == disk);
-        Volumes.Add(Volumes[at] with { Volume = $"{Guid.NewGuid()}", Role = "internal", Alias = $"{disk}@{name}", AllocatedBytes = GiB });
+        Volumes.Add(Volumes[at] with
+        {
+            Volume = $"{Guid.NewGuid()}", Role = "internal", Part = VolumePart.Snapshot, Alias = $"{disk}@{name}", AllocatedBytes = GiB,
+        });
         Volumes[at] = Volumes[at] with { Parent = Volumes[^1].Volume };
     }
 
@@ -109,10 +112,14 @@ sealed class PagePool : IOtherHosts
     {
         var name = at < Names.Length ? Names[at] : $"vm-{at:0000}";
         var (size, has) = ((at % 7 + 1) * 20 * GiB, (at % 5 + 1) * GiB + GiB / 4);
-        var host = at % 3 == 2 && at > 5 ? null : Hosts[at % Hosts.Count];
+        var host = at % 3 == 2 && at > 5 || name is "debian-13" or "scratch" ? null : Hosts[at % Hosts.Count];
         return new VolumeReply(
             $"{at + 1:x8}-6c1d-4b7e-9a52-{at * 7919L % 0xffffff:x12}", "i", null, name == "debian-13" ? "template" : "leaf", name, "cow", "sparse", size, has, size * 11 / 10, at, "ready",
-            host is null || name is "debian-13" or "scratch" ? [] : [$"{host.Name} (host id {host.Id})"], []);
+            host is null ? [] : [$"{host.Name} (host id {host.Id})"], [])
+        {
+            ActiveHosts = host is null ? null : [new(host.Name, host.Id, ActiveHost.Write)],
+            Part = name == "debian-13" ? VolumePart.Template : VolumePart.Top,
+        };
     }
 
     StatusReply StatusOf(PageHost host) => new(

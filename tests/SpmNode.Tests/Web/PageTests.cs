@@ -57,7 +57,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("All is well");
         await served.DisposeAsync();
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("hosta does not answer");
-        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "hostb" })).ToHaveAttributeAsync("href", "http://192.0.2.2:7400/");
+        await Expect(page.GetByRole(AriaRole.Link, new() { Name = "hostb" })).ToHaveAttributeAsync("href", "https://192.0.2.2:7400/");
     }
 
     [Fact]
