@@ -36,7 +36,7 @@ public static class OvfText
         {
             // The parser's message could quote part of a password.
             throw new InvalidDataException("its descriptor is not well-formed XML, is not in the encoding that it declares, or has a DTD"
-                + (invalid is XmlException { LineNumber: > 0 } at ? $" (line {at.LineNumber}, column {at.LinePosition})" : ""));
+                + (invalid is XmlException { LineNumber: > 0 } at ? $" (line {at.LineNumber}, column {at.LinePosition})" : ""), invalid);
         }
     }
 

@@ -56,6 +56,11 @@ sealed class OvaArchive(string path, string name, string? wanted, IProgress<doub
             throw Refusal.Unsupported(
                 $"{name} has sparse or special tar members. Unpack it with 'tar -xf', and import its .ovf file with --format ova.");
         }
+        catch (InvalidDataException invalid) when (invalid.InnerException is System.Xml.XmlException or ArgumentException)
+        {
+            throw Refusal.Damaged($"{name} cannot be read as an OVA: {invalid.Message}. Unpack it with 'tar -xf', correct its .ovf file, "
+                + "and import that file with --format ova.");
+        }
         catch (Exception failed) when (failed is InvalidDataException or EndOfStreamException or OverflowException)
         {
             throw Refusal.Damaged($"{name} cannot be read as an OVA: "
