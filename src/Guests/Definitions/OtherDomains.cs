@@ -57,7 +57,8 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
         }
         if (failure is not null)
         {
-            throw Refusal.Unavailable($"another domain of this host may have a part of the guest, and has failed: {failure.Message}");
+            var message = $"another domain of this host may have a part of the guest, and has failed: {failure.Message}";
+            throw new Refusal(RefusalCode.Unavailable, message) { SilentNode = failure.SilentNode, IsHostJoining = failure.IsHostJoining };
         }
     }
 
