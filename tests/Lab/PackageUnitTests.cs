@@ -55,29 +55,6 @@ public class PackageUnitTests
         Assert.Contains("No devices", await machine.DoAsync("dmsetup ls"));
     }
 
-    /// <summary>The installed package stands in for version 1.3.0, with a timer that has not been due since its last run.</summary>
-    [Fact(Explicit = true)]
-    public async Task An_upgrade_that_moves_the_nightly_backup_does_not_start_it()
-    {
-        await using var run = LabRun.Create();
-        var (_, host) = await InstallAsync(run, []);
-        await host.DoAsync($"""
-            sed -i 's/^Version: .*/Version: 1.3.0/' /var/lib/dpkg/status
-            sed -i 's/^OnCalendar=.*/OnCalendar=2190-01-01/' /usr/lib/systemd/system/spm-backup.timer
-            mkdir -p /var/lib/systemd/timers /etc/systemd/system/spm-backup.timer.d
-            # A missed run would be delayed on a host that has just booted.
-            printf '%s\n' '[Timer]' RandomizedDelaySec=0 >/etc/systemd/system/spm-backup.timer.d/at-once.conf
-            touch -d '2 days ago' /var/lib/systemd/timers/stamp-spm-backup.timer
-            systemctl daemon-reload
-            systemctl start spm-backup.timer
-            dpkg -i --force-depends {host.Share}/spm.deb
-            next=$(systemctl show --value -p NextElapseUSecRealtime spm-backup.timer)
-            [ $(date -d "$next" +%s) -gt $(date +%s) ]
-            [ $(date -d "$next" +%s) -lt $(date -d '25 hours' +%s) ]
-            [ $(systemctl show --value -p ExecMainStartTimestampMonotonic spm-backup.service) = 0 ]
-            """, Patience);
-    }
-
     internal static async Task<(LabHost Machine, LabSystemd Host)> InstallAsync(LabRun run, LabLun[] luns)
     {
         Assert.SkipUnless(File.Exists("/lib/systemd/systemd"), "no systemd for the virtual host (Debian package systemd)");

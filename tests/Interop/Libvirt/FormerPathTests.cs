@@ -22,6 +22,8 @@ public sealed class FormerPathTests
         await host.DoAsync("spm disk snapshot shop tuesday; virsh start cold; virsh destroy cold");
 
         await host.KillAsync("node", "TERM");
+        // An earlier release has recorded no conversion.
+        await host.DoAsync("rm -r /var/lib/spm/upgrades");
         await host.StartNodeAsync();
 
         await host.UntilAsync("the definition has the permanent path", $"virsh domblklist cold | grep -F '{permanent}'");
